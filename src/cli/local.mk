@@ -14,7 +14,7 @@ orchestrator_SOURCES = \
 	%D%/dns.c %D%/dns.h \
 	%D%/drill/clients.c %D%/drill/drill.c %D%/drill/drill.h \
 	%D%/drill/observations.c %D%/drill/observations.h %D%/drill/options.c \
-	%D%/drill/report.c %D%/drill/switchover.c %D%/drill/table.c \
+	%D%/drill/report.c %D%/drill/session.c %D%/drill/switchover.c %D%/drill/table.c \
 	%D%/flags.c %D%/flags.def %D%/flags.h \
 	%D%/main.c \
 	%D%/print.c %D%/print.h \

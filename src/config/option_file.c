@@ -178,6 +178,16 @@ value_warning(const struct reader *r, const char *name, const char *text,
 	    r->arena, "%s: line %u: %s %s", s->path, s->line, name, why);
 }
 
+static void
+read_tls_option(struct reader *r, const char *name, char *equals)
+{
+	if (equals != NULL && (strcasecmp(name, "ssl-ca") == 0 ||
+				  strcasecmp(name, "ssl_ca") == 0))
+		r->credentials->ssl_ca = decode_value(trim(equals + 1));
+	else if (strncasecmp(name, "ssl", 3) == 0)
+		r->credentials->other_tls_option = name;
+}
+
 static enum err_code
 read_option(struct reader *r, char *line)
 {
@@ -204,6 +214,7 @@ read_option(struct reader *r, char *line)
 		field = &r->credentials->password;
 		warning = &r->credentials->password_warning;
 	} else {
+		read_tls_option(r, name, equals);
 		return ERR_NONE;
 	}
 	if (equals == NULL)

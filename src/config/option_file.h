@@ -13,6 +13,8 @@ struct credentials {
 	/* Why that value may not be what its author meant; NULL: no reason. */
 	const char *user_warning;
 	const char *password_warning;
+	const char *ssl_ca;
+	const char *other_tls_option; /* the name of one, such as ssl-cert */
 };
 
 /*

@@ -261,7 +261,7 @@ advise_on_certificate(struct connect_outcome *out,
 	    strstr(out->text, "certificate") != NULL)
 		snprintf(out->text + strlen(out->text),
 		    sizeof out->text - strlen(out->text),
-		    " (the certificate must have this host name; set %sSSLCAFile to "
+		    CONNECT_CERTIFICATE_ADVICE "set %sSSLCAFile to "
 		    "your CA certificate, or %sSSLSkipVerify to skip verification)", keys,
 		    keys);
 }

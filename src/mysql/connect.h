@@ -62,6 +62,7 @@ struct connect_outcome {
 
 /* Begins the advice that follows "Access denied" in the text. */
 #define CONNECT_ADVICE ". Check "
+#define CONNECT_CERTIFICATE_ADVICE " (the certificate must have this host name; "
 
 /*
  * watch (0: none) makes the attempt known to connect_interrupt() under that

@@ -74,10 +74,11 @@ sub listed {
 sub switchover {
 	my ($s) = @_;
 	begin($s, semi_sync => 1);
-	my $drill = start($s, '-duration', '6s', '-new-connections', '-switchover', 'id:1');
+	my $drill = start($s, '-duration', '6s', '-rate', 400, '-switchover', 'id:1');
 	my ($status, $report) = finish($drill);
 	is($status, 0, 'the drill passes') or diag(explain($report));
 	is(scalar @{ $s->api('audit-recovery') }, 2, 'it has switched over twice');
+	cmp_ok(scalar(grep { @{ $_->{Errors} } } @{ $report->{Pauses} }), '>=', 2, 'each switchover has its own pause');
 	is($s->writable, 'a', 'a is the primary again');
 	return is_deeply([ tables($s, 'a') ], [], 'the table is dropped');
 }
@@ -85,7 +86,7 @@ sub switchover {
 sub crash {
 	my ($s) = @_;
 	begin($s, semi_sync => 1);
-	my $drill = start($s, '-max-pause', '0.001');
+	my $drill = start($s, '-max-pause', '0.001', '-new-connections');
 	$s->topology->kill('a');
 	await_writes($s, $drill, 'b');
 	my ($status, $report) = finish($drill, 'INT');
@@ -139,12 +140,56 @@ sub no_primary {
 	return $s->topology->wait_applied(qw(a b c));
 }
 
+sub two_writers {
+	my ($s) = @_;
+	begin($s);
+	my $drill = start($s, '-timeout', '0.5');
+	$s->set('c', read_only => 0);
+	my ($status, $report) = finish($drill, 'INT');
+	is($status, 1, 'the drill is not verified');
+	like($report->{Error}, qr/two servers are writable/, 'it has the cause');
+	$s->set('c', read_only => 1);
+	return $s->topology->wait_applied(qw(a b c));
+}
+
+sub locked_table {
+	my ($s) = @_;
+	begin($s);
+	my $drill = start($s, '-timeout', '0.5');
+	my $session = $s->topology->session('a', "BEGIN; SELECT COUNT(*) FROM $drill->{table}");
+	is((finish($drill, 'QUIT'))[0], 5, 'the exit status says that the table remains');
+	close $session;
+	$s->sql('a', "DROP TABLE IF EXISTS $drill->{table}");
+	return $s->topology->wait_applied(qw(a b c));
+}
+
+sub server_settings {
+	my ($s) = @_;
+	begin($s);
+	$s->sql('a', 'SET GLOBAL sql_select_limit = 10, GLOBAL max_join_size = 10, GLOBAL sql_mode = ORACLE');
+	local $ENV{MYSQL_PWD} = $PASSWORD;
+	my $output = Topology::output(Daemon::binary(), 'drill', $s->addr('a'), qw(-user drill -yes -duration 1s -schema), $SCHEMA);
+	$s->sql('a', 'SET GLOBAL sql_select_limit = DEFAULT, GLOBAL max_join_size = DEFAULT, GLOBAL sql_mode = DEFAULT');
+	return like($output, qr/^Verified on: \S+:\d+\n.*^PASSED/ms, 'no row is reported as lost');
+}
+
 sub usage {
 	my ($s) = @_;
 	begin($s);
 	local $ENV{MYSQL_PWD} = $PASSWORD;
 	my @drill = (Daemon::binary(), 'drill', $s->addr('a'), qw(-user drill -schema), $SCHEMA);
-	like(Topology::output(@drill, '-password=x'), qr/not taken from the command line/, 'a password is refused');
+	like(Topology::output(@drill, $_), qr/\A(?!.*secret).*not taken from the command line/s, "$_ is refused, and not printed")
+	    for qw(-password=secret -psecret app:secret@db1);
+	like(Topology::output(@drill, qw(-yes -switchover unknown)), qr/names no primary\n\z/, 'the cluster is checked first');
+	{
+		local $ENV{MYSQL_PWD} = $Topology::PASSWORD;
+		like(Topology::output(@drill, '-yes', '-user', $Topology::ADMIN), qr/could write to a read-only replica/,
+		    'an account that read_only does not stop is refused');
+	}
+	$s->sql('a', "REVOKE DROP ON $QUOTED.* FROM drill");
+	like(Topology::output(@drill, '-yes'), qr/DROP command denied/, 'and one that cannot drop the table');
+	is_deeply([ tables($s, 'a') ], [], 'neither has created it');
+	$s->sql('a', "GRANT DROP ON $QUOTED.* TO drill");
 	like(Topology::output(@drill, qw(-rate 0)), qr/-rate: "0" is not a number/, 'and a rate of 0');
 	like(Topology::output('sh', '-c', '"$@" < /dev/null', 'sh', @drill), qr/Add -yes/, 'a script must consent');
 	like(Topology::output(@drill, qw(-yes -schema mysql)), qr/cannot create .* denied/, 'a missing privilege is named');
@@ -155,6 +200,9 @@ Scenario->run(
 	'mariadb: usage' => \&usage,
 	'a switchover and back' => \&switchover,
 	'mariadb: a duplicated row' => \&duplicate,
+	'mariadb: two writable servers' => \&two_writers,
+	'mariadb: a lock on the table' => \&locked_table,
+	'mariadb: settings that limit a SELECT' => \&server_settings,
 	'mariadb: no primary at the end' => \&no_primary,
 	'a crash with semi-sync' => \&crash,
 	'mariadb: an asynchronous failover' => \&asynchronous_loss,

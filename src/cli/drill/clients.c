@@ -34,6 +34,23 @@ drill_sleep_until(struct drill *d, mono_t until)
 	}
 }
 
+/* The advice of connect_server() names configuration keys of the daemon. */
+static enum err_code
+connection_error(struct connect_outcome *outcome, struct err *err)
+{
+	char *account = strstr(outcome->text, CONNECT_ADVICE);
+	char *certificate = strstr(outcome->text, CONNECT_CERTIFICATE_ADVICE);
+
+	if (account != NULL)
+		*account = '\0';
+	if (certificate != NULL)
+		*certificate = '\0';
+	return err_set(err, outcome->code, "%s%s", outcome->text,
+	    certificate != NULL ? CONNECT_CERTIFICATE_ADVICE
+		"-ssl-ca must name its CA)"
+				: "");
+}
+
 enum err_code
 drill_connect(const struct drill *d, struct drill_connection *c,
     unsigned *errnum, struct err *err)
@@ -55,17 +72,13 @@ drill_connect(const struct drill *d, struct drill_connection *c,
 	struct connect_outcome outcome;
 	struct text_table result;
 	enum err_code code;
-	char *advice;
 
 	if (c->mysql != NULL)
 		return ERR_NONE;
 	c->mysql = connect_server(&options, 0, 0, &outcome);
 	if (c->mysql == NULL) {
-		/* That advice names configuration keys of the daemon. */
-		if ((advice = strstr(outcome.text, CONNECT_ADVICE)) != NULL)
-			*advice = '\0';
 		*errnum = outcome.errnum;
-		return err_set(err, outcome.code, "%s", outcome.text);
+		return connection_error(&outcome, err);
 	}
 	/* Otherwise a successful INSERT would not be a commit. */
 	code = blocking_query(
@@ -123,7 +136,7 @@ note_failure(struct drill_client *client, unsigned errnum, bool is_unknown)
 		client->unknown[client->unknowns++] = client->rows++;
 	}
 	pthread_mutex_lock(&d->lock);
-	observe_error(&d->seen, errnum, is_unknown);
+	observe_error(&d->seen, errnum, is_unknown, client->last_commit);
 	pthread_mutex_unlock(&d->lock);
 	drill_give_up_address(d, &client->connection);
 }
@@ -155,6 +168,7 @@ insert_row(struct drill_client *client, struct buf *sql)
 	}
 	ended = drill_now();
 	client->rows++;
+	client->last_commit = ended;
 	pthread_mutex_lock(&d->lock);
 	observe_commit(&d->seen, ended, mono_sub(ended, began));
 	d->last_address = c->address;
@@ -197,8 +211,6 @@ drill_start_clients(struct drill *d)
 
 	d->seen.shortest_pause =
 	    DUR_US(DUR_MS(100).us + (DUR_S(2).us / o->rate));
-	d->seen.aftermath =
-	    DUR_US(o->timeout.us + (DUR_S(o->clients).us / o->rate));
 	d->seen.began = d->seen.last_commit = drill_now();
 	d->client = arena_alloc(&d->arena, o->clients * sizeof *d->client);
 	for (unsigned i = 0; i < o->clients; i++)

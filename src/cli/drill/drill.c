@@ -18,8 +18,8 @@
 #define TICK DUR_MS(100)
 #define PROGRESS_ON_TERMINAL DUR_S(1)
 #define PROGRESS_IN_LOG DUR_S(10)
-/* The verification waits for a primary for so many timeouts. */
-enum { VERIFICATION_TIMEOUTS = 12 };
+/* The verification and the DROP are each tried for so many timeouts. */
+enum { RETRY_TIMEOUTS = 12 };
 
 static sigset_t interrupts;
 
@@ -44,8 +44,8 @@ is_confirmed(const struct drill_options *o)
 
 	say("The drill creates a table in the schema %s, and drops it at the end.",
 	    o->schema);
-	say("%u clients commit %u rows a second for %" PRId64 " s.", o->clients,
-	    o->rate, o->duration.us / DUR_S(1).us);
+	say("Clients: %u. Commits a second: %u. Duration: %" PRId64 " s.",
+	    o->clients, o->rate, o->duration.us / DUR_S(1).us);
 	if (o->cluster[0] != '\0')
 		say("It switches the cluster %s over and back, which also pauses your applications.",
 		    o->cluster);
@@ -71,6 +71,7 @@ block_interrupts(void)
 	sigaddset(&interrupts, SIGINT);
 	sigaddset(&interrupts, SIGTERM);
 	sigaddset(&interrupts, SIGHUP);
+	sigaddset(&interrupts, SIGQUIT);
 	pthread_sigmask(SIG_BLOCK, &interrupts, NULL);
 	signal(SIGPIPE, SIG_IGN);
 }
@@ -114,7 +115,7 @@ write_rows(struct drill *d)
 	    pthread_create(&switcher, NULL, drill_switch_over, d) != 0)
 		abort();
 	next_progress = mono_add(d->seen.began, interval);
-	while (!is_interrupted_within(TICK)) {
+	while (!(d->was_interrupted = is_interrupted_within(TICK))) {
 		mono_t now = drill_now();
 
 		if (switches ? !d->switching
@@ -131,48 +132,84 @@ write_rows(struct drill *d)
 		pthread_join(switcher, NULL);
 }
 
-static void
-verify(struct drill *d)
+/* A failover may still be running. Returns whether the step has succeeded. */
+static bool
+retry(struct drill *d, const char *what,
+    enum err_code (*step)(struct drill *d, struct err *err))
 {
-	dur_t limit = DUR_US(VERIFICATION_TIMEOUTS * d->options.timeout.us);
+	dur_t limit = DUR_US(RETRY_TIMEOUTS * d->options.timeout.us);
 	mono_t until = mono_add(drill_now(), limit);
+	struct err err = ERR_INIT;
 
-	drill_verify(d);
-	if (!d->verification.complete)
-		say("Waiting up to %" PRId64
-		    " s for a primary, to verify the rows. Ctrl-C ends the wait.",
-		    limit.us / DUR_S(1).us);
-	while (!d->verification.complete && drill_now().us < until.us &&
-	       !is_interrupted_within(TICK))
-		drill_verify(d);
+	if (step(d, &err) == ERR_NONE)
+		return true;
+	say("Cannot %s yet: %s", what, err.text);
+	say("Trying again for up to %" PRId64 " s. Ctrl-C ends the wait.",
+	    limit.us / DUR_S(1).us);
+	while (drill_now().us < until.us && !is_interrupted_within(TICK)) {
+		err_clear(&err);
+		if (step(d, &err) == ERR_NONE)
+			return true;
+	}
+	return false;
+}
+
+/* It also verifies the empty table, which needs the same privileges as the end.
+ */
+static bool
+prepare(struct drill *d)
+{
+	struct err err = ERR_INIT;
+
+	if (d->options.cluster[0] != '\0' &&
+	    drill_find_primary(d, &err) != ERR_NONE)
+		say("drill: %s", err.text);
+	else if (drill_create_table(d, &err) != ERR_NONE)
+		say("drill: cannot create its table: %s", err.text);
+	else if (drill_verify(d, &err) != ERR_NONE)
+		say("drill: cannot use its table: %s", err.text);
+	return err.code == ERR_NONE;
+}
+
+/* A CREATE that has timed out can still succeed after the DROP. */
+static void
+clean_up(struct drill *d, bool is_primary_known)
+{
+	struct err err = ERR_INIT;
+
+	if (is_primary_known)
+		retry(d, "drop the table", drill_drop_table);
+	else
+		drill_drop_table(d, &err);
+	if (d->table_may_exist || d->create_is_unanswered)
+		say("drill: its table may remain. Run on the primary: DROP TABLE IF EXISTS %s",
+		    d->table);
 }
 
 static enum drill_status
 run(struct drill *d)
 {
-	struct err err = ERR_INIT;
 	struct buf report = { 0 };
+	bool is_written;
 
 	block_interrupts();
-	if (drill_create_table(d, &err) != ERR_NONE) {
-		say("drill: cannot create the table %s: %s", d->table,
-		    err.text);
-		/* A statement that has timed out can still have succeeded. */
-		drill_drop_table(d, NULL);
+	if (!prepare(d)) {
+		clean_up(d, false);
 		return DRILL_UNVERIFIED;
 	}
 	say("Writing to %s. Ctrl-C ends the drill early.", d->table);
 	write_rows(d);
-	verify(d);
-	if (drill_drop_table(d, &err) != ERR_NONE)
-		say("drill: cannot drop the table (%s). Run on the primary: DROP TABLE %s",
-		    err.text, d->table);
+	clean_up(d, retry(d, "verify the rows", drill_verify));
 	drill_report(d, &report);
-	fputs(buf_text(&report), stdout);
+	is_written =
+	    fputs(buf_text(&report), stdout) >= 0 && fflush(stdout) == 0;
+	if (!is_written)
+		say("drill: cannot write the report: %m");
 	buf_fini(&report);
 	for (unsigned i = 0; i < d->options.clients; i++)
 		mem_free(d->client[i].unknown);
-	return drill_status(d);
+	return is_written || drill_status(d) != DRILL_PASSED ? drill_status(d)
+							     : DRILL_UNVERIFIED;
 }
 
 int

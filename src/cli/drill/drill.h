@@ -23,6 +23,7 @@ enum drill_status {
 	DRILL_USAGE,
 	DRILL_WRONG_ROWS,
 	DRILL_LONG_PAUSE,
+	DRILL_TABLE_REMAINS,
 };
 
 struct drill_options {
@@ -46,6 +47,7 @@ struct drill_client {
 	pthread_t thread;
 	unsigned number;
 	struct drill_connection connection;
+	mono_t last_commit;
 	uint64_t rows;	   /* its numbers start at 0 */
 	uint64_t *unknown; /* the numbers whose outcome is unknown, ascending */
 	size_t unknowns;
@@ -67,7 +69,8 @@ struct wrong_rows {
 
 struct verification {
 	bool complete;
-	struct err error; /* otherwise */
+	struct err error;	   /* otherwise */
+	char server[KEY_TEXT_MAX]; /* @@hostname and @@port of the primary */
 	struct wrong_rows lost, duplicated;
 	uint64_t unknown_present;
 };
@@ -76,6 +79,8 @@ struct drill {
 	struct drill_options options;
 	struct arena arena;
 	const char *table; /* quoted, with its schema */
+	bool table_may_exist, create_is_unanswered;
+	bool was_interrupted;
 	struct drill_client *client;
 	atomic_bool stopping;
 
@@ -83,7 +88,8 @@ struct drill {
 	struct observations seen;
 	size_t last_address; /* of the latest acknowledged commit */
 
-	atomic_bool switching; /* the switchovers have not ended yet */
+	atomic_bool switching;	   /* the switchovers have not ended yet */
+	const char *first_primary; /* as orchestrator names it */
 	struct err switchover_error;
 	struct verification verification;
 };
@@ -109,12 +115,32 @@ void drill_start_clients(struct drill *d);
 void drill_stop_clients(struct drill *d);
 
 /* switchover.c. The thread switches the cluster over and back. */
+enum err_code drill_find_primary(struct drill *d, struct err *err);
 void *drill_switch_over(void *drill);
+
+/* session.c: statements besides those of the clients. */
+struct drill_session {
+	struct drill *drill;
+	struct drill_connection connection;
+	struct arena arena;
+	struct text_table result;
+	struct err *err;
+};
+
+bool drill_query(struct drill_session *s, const char *sql);
+/* Tries each address once, starting with the one that has worked last. */
+enum err_code drill_on_primary(
+    struct drill *d, bool (*work)(struct drill_session *s), struct err *err);
+/* Fails if read_only would not stop the account. */
+bool drill_check_account(struct drill_session *s);
+/* Fails if the addresses lead to two writable servers; else names the one. */
+enum err_code
+drill_find_writable(struct drill *d, char name[KEY_TEXT_MAX], struct err *err);
 
 /* table.c */
 enum err_code drill_create_table(struct drill *d, struct err *err);
 /* One attempt on each address; it sets d->verification. */
-void drill_verify(struct drill *d);
+enum err_code drill_verify(struct drill *d, struct err *err);
 enum err_code drill_drop_table(struct drill *d, struct err *err);
 
 /* report.c */

@@ -28,7 +28,7 @@ upper_bound_of(size_t bucket)
 }
 
 static void
-count_errors(struct error_counts *counts, unsigned code, uint64_t count)
+count_error(struct error_counts *counts, unsigned code)
 {
 	size_t i = 0;
 
@@ -37,30 +37,22 @@ count_errors(struct error_counts *counts, unsigned code, uint64_t count)
 		i++;
 	if (i == counts->codes)
 		counts->at[counts->codes++].code = code;
-	counts->at[i].count += count;
+	counts->at[i].count++;
 }
 
 /* Ends the gap since the last commit. Returns its pause, or NULL. */
 static struct pause *
 end_gap(struct observations *o, mono_t at)
 {
-	struct error_counts errors = o->since_last_commit;
-	struct pause *p = o->pauses > 0 ? &o->pause[o->pauses - 1] : NULL;
-	bool is_long = mono_sub(at, o->last_commit).us >= o->shortest_pause.us;
-	bool is_aftermath = !is_long && p != NULL &&
-			    mono_sub(at, p->ended).us < o->aftermath.us;
-
-	if (!is_long && errors.codes == 0)
+	if (mono_sub(at, o->last_commit).us < o->shortest_pause.us &&
+	    o->since_last_commit.codes == 0)
 		return NULL;
-	if (!is_aftermath) {
-		o->pause = mem_resize(o->pause, o->pauses + 1, sizeof *p);
-		p = &o->pause[o->pauses++];
-		*p = (struct pause){ .began = o->last_commit, .ended = at };
-	}
-	for (size_t i = 0; i < errors.codes; i++)
-		count_errors(&p->errors, errors.at[i].code, errors.at[i].count);
+	o->pause = mem_resize(o->pause, o->pauses + 1, sizeof *o->pause);
+	o->pause[o->pauses] = (struct pause){ .began = o->last_commit,
+		.ended = at,
+		.errors = o->since_last_commit };
 	o->since_last_commit = (struct error_counts){ 0 };
-	return is_aftermath ? NULL : p;
+	return &o->pause[o->pauses++];
 }
 
 void
@@ -80,11 +72,16 @@ observe_commit(struct observations *o, mono_t at, dur_t latency)
 }
 
 void
-observe_error(struct observations *o, unsigned code, bool is_outcome_unknown)
+observe_error(struct observations *o, unsigned code, bool is_outcome_unknown,
+    mono_t own_commit)
 {
+	struct pause *last = o->pauses > 0 ? &o->pause[o->pauses - 1] : NULL;
+	bool is_still_paused = last != NULL && own_commit.us < last->ended.us;
+
 	o->errors++;
 	o->unknown += is_outcome_unknown;
-	count_errors(&o->since_last_commit, code, 1);
+	count_error(
+	    is_still_paused ? &last->errors : &o->since_last_commit, code);
 }
 
 void

@@ -22,7 +22,7 @@ struct error_counts {
 struct pause {
 	mono_t began, ended;
 	bool unfinished; /* the drill has ended first */
-	/* Also those that other clients get just after the pause. */
+	/* Also those that other clients get before their own next commit. */
 	struct error_counts errors;
 };
 
@@ -31,7 +31,6 @@ enum { LATENCY_BUCKETS = 16 * 40 };
 
 struct observations {
 	dur_t shortest_pause; /* a shorter gap counts only if it has an error */
-	dur_t aftermath; /* for which errors belong to the previous pause */
 	mono_t began, last_commit, ended;
 	uint64_t acknowledged, unknown, errors;
 	struct error_counts since_last_commit;
@@ -42,8 +41,9 @@ struct observations {
 };
 
 void observe_commit(struct observations *o, mono_t at, dur_t latency);
-void
-observe_error(struct observations *o, unsigned code, bool is_outcome_unknown);
+/* own_commit: the last one of the client that has got the error. */
+void observe_error(struct observations *o, unsigned code,
+    bool is_outcome_unknown, mono_t own_commit);
 void observe_end(struct observations *o, mono_t at);
 
 /* The latency that so many percent of the commits have met, within 7%. */

@@ -28,9 +28,10 @@ drill_help(void)
 "Writes through the addresses (HOST[:PORT]) that applications use, and reports\n"
 "pauses, errors, and lost or duplicated rows. It creates and drops one table.\n\n"
 "  -user NAME           needs CREATE, DROP, INSERT and SELECT on the schema\n"
-"  -defaults-file FILE  option file with user and password; otherwise\n"
+"  -defaults-file FILE  user, password and ssl-ca from [client]; otherwise\n"
 "                       the password is $MYSQL_PWD, or is asked for\n"
-"  -ssl-ca FILE         use TLS, and verify the server with this CA\n"
+"  -ssl-ca FILE         use TLS, and verify the server with this CA; without\n"
+"                       it, TLS is used unverified, if the server requires it\n"
 "  -schema NAME         an existing schema for the table\n"
 "  -rate N              commits a second of all clients; default: 100\n"
 "  -clients N           default: 4\n"
@@ -42,7 +43,7 @@ drill_help(void)
 "  -json                print the report as JSON\n"
 "  -yes                 do not ask\n\n"
 "Exit status: 0 passed, 1 not verified, 2 wrong usage, 3 rows are lost or\n"
-"duplicated, 4 a pause was too long.\n", stdout) < 0;
+"duplicated, 4 a pause was too long, 5 the table could not be dropped.\n", stdout) < 0;
 	/* clang-format on */
 }
 
@@ -94,9 +95,7 @@ read_flag(struct drill *d, int flag, const char *value,
 	case 'm': return read_seconds(&o->max_pause, value, err);
 	case 'j': o->json = true; break;
 	case 'y': o->yes = true; break;
-	default:
-		return err_set(err, ERR_INVALID,
-		    "a password is not taken from the command line");
+	default: abort();
 	}
 	if (value != NULL && (value[0] == '\0' || value[0] == '-'))
 		return err_set(err, ERR_INVALID, "the value is missing");
@@ -121,6 +120,22 @@ read_addresses(struct drill *d, char **word, size_t words, struct err *err)
 	return ERR_NONE;
 }
 
+/* Before getopt_long_only() or key_parse() can print it in an error. */
+static enum err_code
+refuse_password(int argc, char **argv, struct err *err)
+{
+	for (int i = 1; i < argc; i++) {
+		const char *colon = strchr(argv[i], ':');
+
+		if ((argv[i][0] == '-' &&
+			argv[i][strspn(argv[i], "-")] == 'p') ||
+		    (colon != NULL && strchr(colon, '@') != NULL))
+			return err_set(err, ERR_INVALID,
+			    "a password is not taken from the command line");
+	}
+	return ERR_NONE;
+}
+
 /* NOLINTBEGIN(concurrency-mt-unsafe): no other thread exists yet. */
 
 static enum err_code
@@ -136,6 +151,12 @@ complete(struct drill *d, const struct credentials *file, struct err *err)
 	if (o->duration.us <= 0)
 		return err_set(
 		    err, ERR_INVALID, "-duration must be at least 1s");
+	if (o->ca_file[0] == '\0' && file->ssl_ca != NULL)
+		o->ca_file = file->ssl_ca;
+	if (file->other_tls_option != NULL)
+		fprintf(stderr,
+		    "drill: warning: %s in the option file is ignored. Of the TLS options, only ssl-ca is used\n",
+		    file->other_tls_option);
 	o->password =
 	    file->password != NULL ? file->password : getenv("MYSQL_PWD");
 	if (o->password == NULL && isatty(STDIN_FILENO))
@@ -150,7 +171,6 @@ drill_read_options(struct drill *d, int argc, char **argv, int *status)
 {
 	static const struct option flags[] = {
 		{ "user", required_argument, NULL, 'u' },
-		{ "password", optional_argument, NULL, 'p' },
 		{ "defaults-file", required_argument, NULL, 'f' },
 		{ "ssl-ca", required_argument, NULL, 'a' },
 		{ "schema", required_argument, NULL, 's' },
@@ -177,6 +197,7 @@ drill_read_options(struct drill *d, int argc, char **argv, int *status)
 		.duration = DUR_S(60),
 		.timeout = DUR_S(5) };
 	*status = DRILL_USAGE;
+	refuse_password(argc, argv, &err);
 	while (err.code == ERR_NONE &&
 	       (flag = getopt_long_only(argc, argv, "", flags, &index)) != -1) {
 		if (flag == 'h')

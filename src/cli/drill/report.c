@@ -53,7 +53,7 @@ drill_status(const struct drill *d)
 	if (d->options.max_pause.us > 0 &&
 	    observed_longest_pause(&d->seen).us > d->options.max_pause.us)
 		return DRILL_LONG_PAUSE;
-	return DRILL_PASSED;
+	return d->table_may_exist ? DRILL_TABLE_REMAINS : DRILL_PASSED;
 }
 
 /* ---- text ---- */
@@ -76,10 +76,17 @@ static void
 rows_text(struct buf *out, const char *heading, const struct wrong_rows *rows)
 {
 	text_line(out, "%s: %" PRIu64, heading, rows->count);
-	for (size_t i = 0; i < rows->ranges && i < RANGES_IN_TEXT; i++)
-		text_line(out, "  Client %u: rows %" PRIu64 " to %" PRIu64,
-		    rows->range[i].client, rows->range[i].first,
-		    rows->range[i].last);
+	for (size_t i = 0; i < rows->ranges && i < RANGES_IN_TEXT; i++) {
+		const struct row_range *r = &rows->range[i];
+
+		if (r->first == r->last)
+			text_line(out, "  Client %u: row %" PRIu64, r->client,
+			    r->first);
+		else
+			text_line(out,
+			    "  Client %u: rows %" PRIu64 " to %" PRIu64,
+			    r->client, r->first, r->last);
+	}
 	if (rows->ranges > RANGES_IN_TEXT)
 		text_line(out, "  -json lists more");
 }
@@ -91,9 +98,10 @@ report_text(const struct drill *d, struct buf *out)
 	const struct verification *v = &d->verification;
 
 	text_line(out,
-	    "Acknowledged commits: %" PRIu64 " in %.1f s (%.0f a second)",
+	    "Acknowledged commits: %" PRIu64 " in %.1f s (%.0f a second)%s",
 	    seen->acknowledged, seconds(mono_sub(seen->ended, seen->began)),
-	    rate_of(seen));
+	    rate_of(seen),
+	    d->was_interrupted ? "; the drill was ended early" : "");
 	text_line(out,
 	    "Commit latency: median %.1f ms, 99th percentile %.1f ms, longest %.1f ms",
 	    milliseconds(observed_latency(seen, 50)),
@@ -104,6 +112,7 @@ report_text(const struct drill *d, struct buf *out)
 	for (size_t i = 0; i < seen->pauses; i++)
 		pause_text(out, seen, &seen->pause[i]);
 	if (v->complete) {
+		text_line(out, "Verified on: %s", v->server);
 		text_line(out,
 		    "Commits of unknown outcome: %" PRIu64 ", of which %" PRIu64
 		    " are in the table",
@@ -118,6 +127,11 @@ report_text(const struct drill *d, struct buf *out)
 	case DRILL_LONG_PAUSE:
 		text_line(out, "FAILED: a pause was longer than %g s",
 		    seconds(d->options.max_pause));
+		break;
+	case DRILL_TABLE_REMAINS:
+		text_line(out,
+		    "FAILED: the rows are correct, but the table %s remains",
+		    d->table);
 		break;
 	case DRILL_PASSED:
 		text_line(out,
@@ -174,7 +188,8 @@ report_json(const struct drill *d, struct buf *out)
 	static const char *const results[] = { [DRILL_PASSED] = "passed",
 		[DRILL_UNVERIFIED] = "not-verified",
 		[DRILL_WRONG_ROWS] = "wrong-rows",
-		[DRILL_LONG_PAUSE] = "long-pause" };
+		[DRILL_LONG_PAUSE] = "long-pause",
+		[DRILL_TABLE_REMAINS] = "table-remains" };
 	const struct observations *seen = &d->seen;
 	const struct verification *v = &d->verification;
 	struct json w;
@@ -185,6 +200,7 @@ report_json(const struct drill *d, struct buf *out)
 	json_kstr(&w, "Error", why_unverified(d));
 	json_kdouble(
 	    &w, "Seconds", seconds(mono_sub(seen->ended, seen->began)));
+	json_kbool(&w, "EndedEarly", d->was_interrupted);
 	json_kuint(&w, "Acknowledged", seen->acknowledged);
 	json_kdouble(&w, "CommitsPerSecond", rate_of(seen));
 	json_kdouble(
@@ -203,6 +219,7 @@ report_json(const struct drill *d, struct buf *out)
 		pause_json(&w, seen, &seen->pause[i]);
 	json_end(&w);
 	if (v->complete) {
+		json_kstr(&w, "VerifiedOn", v->server);
 		json_kuint(&w, "UnknownPresent", v->unknown_present);
 		rows_json(&w, "Lost", &v->lost);
 		rows_json(&w, "Duplicated", &v->duplicated);

@@ -30,7 +30,10 @@ start_client(const char *const *arguments, int output)
 	sigemptyset(&none);
 	posix_spawnattr_init(&attributes);
 	posix_spawnattr_setsigmask(&attributes, &none);
-	posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
+	/* In its own session, Ctrl-C does not hide the result of a switchover.
+	 */
+	posix_spawnattr_setflags(
+	    &attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSID);
 	posix_spawn_file_actions_init(&files);
 	posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
 	if (posix_spawnp(&pid, CLIENT, &files, &attributes,
@@ -61,10 +64,10 @@ run_client(const char *const *arguments, struct buf *out)
 	return WEXITSTATUS(status);
 }
 
-/* Returns false if the client does not name one. */
-static bool
-find_primary(const char *cluster, struct buf *primary)
+enum err_code
+drill_find_primary(struct drill *d, struct err *err)
 {
+	const char *cluster = d->options.cluster;
 	const char *const arguments[] = { CLIENT, "status", cluster, "--json",
 		NULL };
 	struct buf answer = { 0 };
@@ -76,11 +79,16 @@ find_primary(const char *cluster, struct buf *primary)
 	status = json_loadb(buf_text(&answer), answer.len, 0, NULL);
 	name = json_string_value(
 	    json_object_get(json_array_get(status, 0), "Primary"));
-	if (name != NULL)
-		buf_str(primary, name);
+	if (name != NULL && name[0] != '\0')
+		d->first_primary = arena_strdup(&d->arena, name);
 	json_decref(status);
 	buf_fini(&answer);
-	return primary->len > 0;
+	if (d->first_primary != NULL)
+		return ERR_NONE;
+	return err_set(err, ERR_NOT_FOUND,
+	    "-switchover: \"" CLIENT
+	    " status %s\" has failed, or names no primary",
+	    cluster);
 }
 
 /* With the candidate NULL, orchestrator chooses one. */
@@ -111,23 +119,20 @@ drill_switch_over(void *drill)
 	struct drill *d = drill;
 	const char *cluster = d->options.cluster;
 	struct err *err = &d->switchover_error;
-	struct buf primary = { 0 };
 
-	if (!find_primary(cluster, &primary))
-		err_set(err, ERR_NOT_FOUND,
-		    "\"" CLIENT " status %s\" names no primary", cluster);
-	else if (!await_turn(d, d->seen.began) || !switch_to(cluster, NULL))
+	if (!await_turn(d, d->seen.began) || !switch_to(cluster, NULL))
 		err_set(err, ERR_SERVER,
-		    "the switchover from %s was not completed",
-		    buf_text(&primary));
+		    "the switchover from %s was not completed. Check " CLIENT
+		    " status %s",
+		    d->first_primary, cluster);
 	else if (!await_turn(d, drill_now()) ||
-		 !switch_to(cluster, buf_text(&primary)))
+		 !switch_to(cluster, d->first_primary))
 		err_set(err, ERR_SERVER,
-		    "the switchover back to %s was not completed",
-		    buf_text(&primary));
+		    "the switchover back was not completed. Run " CLIENT
+		    " switchover %s --to %s",
+		    cluster, d->first_primary);
 	else
 		await_turn(d, drill_now());
-	buf_fini(&primary);
 	d->switching = false;
 	return NULL;
 }

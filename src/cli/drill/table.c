@@ -12,56 +12,6 @@
 
 enum { ROWS_PER_QUERY = 10000 };
 
-struct session {
-	struct drill *drill;
-	struct drill_connection connection;
-	struct arena arena;
-	struct text_table result;
-	struct err *err;
-};
-
-static bool
-query(struct session *s, const char *sql)
-{
-	return blocking_query(s->connection.mysql, sql,
-		   s->drill->options.timeout, &s->result, &s->arena,
-		   s->err) == ERR_NONE;
-}
-
-/* Tries each address once, starting with the one that has worked last. */
-static enum err_code
-on_primary(struct drill *d, bool (*work)(struct session *s), struct err *err)
-{
-	struct session s = { .drill = d,
-		.connection.address = d->last_address };
-	struct buf errors = { 0 };
-	bool done = false;
-
-	for (size_t i = 0; !done && i < d->options.addresses.n; i++) {
-		size_t address = s.connection.address;
-		struct err cause = ERR_INIT;
-		char name[KEY_TEXT_MAX];
-		unsigned errnum;
-
-		s.err = &cause;
-		done = drill_connect(d, &s.connection, &errnum, &cause) ==
-			   ERR_NONE &&
-		       work(&s);
-		if (done)
-			d->last_address = address;
-		else
-			buf_printf(&errors, "%s%s: %s", i > 0 ? "; " : "",
-			    key_text(d->options.addresses.at[address], name),
-			    cause.text);
-		drill_give_up_address(d, &s.connection);
-	}
-	if (!done)
-		err_set(err, ERR_SERVER, "%s", buf_text(&errors));
-	buf_fini(&errors);
-	arena_fini(&s.arena);
-	return done ? ERR_NONE : ERR_SERVER;
-}
-
 static uint64_t
 random_number(void)
 {
@@ -75,40 +25,55 @@ random_number(void)
 /* ---- creating and dropping ---- */
 
 static bool
-create(struct session *s)
+drop(struct drill_session *s)
 {
-	return query(s,
+	return drill_query(s, arena_printf(&s->arena, "DROP TABLE IF EXISTS %s",
+				  s->drill->table));
+}
+
+/* No table has that random name, so the DROP only tests the privilege. */
+static bool
+create(struct drill_session *s)
+{
+	bool created;
+
+	if (!drill_check_account(s) || !drop(s))
+		return false;
+	created = drill_query(s,
 	    arena_printf(&s->arena,
 		"CREATE TABLE %s (id BIGINT NOT NULL AUTO_INCREMENT PRIMARY KEY, client "
 		"INT NOT NULL, number BIGINT NOT NULL, KEY (client, number)) ENGINE=InnoDB",
 		s->drill->table));
-}
-
-static bool
-drop(struct session *s)
-{
-	return query(s, arena_printf(&s->arena, "DROP TABLE IF EXISTS %s",
-			    s->drill->table));
+	s->drill->create_is_unanswered |=
+	    !created && s->err->code != ERR_SERVER;
+	s->drill->table_may_exist = created || s->drill->create_is_unanswered;
+	return created;
 }
 
 enum err_code
 drill_create_table(struct drill *d, struct err *err)
 {
 	struct buf schema = { 0 };
+	char writable[KEY_TEXT_MAX];
 
+	if (drill_find_writable(d, writable, err) != ERR_NONE)
+		return err->code;
 	for (const char *c = d->options.schema; *c != '\0'; c++)
 		buf_pad(&schema, *c, *c == '`' ? 2 : 1);
 	d->table =
 	    arena_printf(&d->arena, "`%s`.`orchestrator_drill_%016" PRIx64 "`",
 		buf_text(&schema), random_number());
 	buf_fini(&schema);
-	return on_primary(d, create, err);
+	return drill_on_primary(d, create, err);
 }
 
 enum err_code
 drill_drop_table(struct drill *d, struct err *err)
 {
-	return on_primary(d, drop, err);
+	if (d->table_may_exist && drill_on_primary(d, drop, err) != ERR_NONE)
+		return err->code;
+	d->table_may_exist = false;
+	return ERR_NONE;
 }
 
 /* ---- verifying ---- */
@@ -134,17 +99,18 @@ cell(const struct text_table *t, size_t row, size_t column)
 	return strtoull(t->cell[(row * t->columns) + column], NULL, 10);
 }
 
+/* The LIMIT overrides sql_select_limit. */
 static bool
-select_copies(struct session *s, unsigned client, uint64_t first)
+select_copies(struct drill_session *s, unsigned client, uint64_t first)
 {
 	arena_fini(&s->arena);
 	arena_init(&s->arena);
-	if (!query(s,
+	if (!drill_query(s,
 		arena_printf(&s->arena,
 		    "SELECT number, COUNT(*) FROM %s WHERE client = %u AND number BETWEEN %" PRIu64
-		    " AND %" PRIu64 " GROUP BY number ORDER BY number",
-		    s->drill->table, client, first,
-		    first + ROWS_PER_QUERY - 1)))
+		    " AND %" PRIu64 " GROUP BY number ORDER BY number LIMIT %d",
+		    s->drill->table, client, first, first + ROWS_PER_QUERY - 1,
+		    ROWS_PER_QUERY)))
 		return false;
 	if (s->result.columns != 2)
 		err_set(
@@ -153,7 +119,7 @@ select_copies(struct session *s, unsigned client, uint64_t first)
 }
 
 static bool
-compare_client(struct session *s, const struct drill_client *client)
+compare_client(struct drill_session *s, const struct drill_client *client)
 {
 	struct verification *v = &s->drill->verification;
 	size_t row = 0, unknown = 0;
@@ -187,38 +153,42 @@ compare_client(struct session *s, const struct drill_client *client)
  * has all earlier ones too, wherever a proxy sends it.
  */
 static bool
-compare(struct session *s)
+compare(struct drill_session *s)
 {
 	struct drill *d = s->drill;
 	uint64_t marker = random_number();
 
 	memset(&d->verification, 0, sizeof d->verification);
-	if (!query(s,
+	if (!drill_query(s,
 		arena_printf(&s->arena,
 		    "INSERT INTO %s (client, number) VALUES (0, %" PRIu64 ")",
 		    d->table, marker)) ||
-	    !query(s, "BEGIN") || !select_copies(s, 0, marker))
+	    !drill_query(s, "SET sql_big_selects = 1") ||
+	    !drill_query(s, "START TRANSACTION") ||
+	    !select_copies(s, 0, marker))
 		return false;
 	if (s->result.rows == 0) {
 		err_set(s->err, ERR_INVALID,
 		    "a transaction does not see the previous commit");
 		return false;
 	}
-	for (unsigned i = 0; i < d->options.clients; i++)
+	for (unsigned i = 0; d->client != NULL && i < d->options.clients; i++)
 		if (!compare_client(s, &d->client[i]))
 			return false;
-	return query(s, "COMMIT");
+	return drill_query(s, "COMMIT");
 }
 
-void
-drill_verify(struct drill *d)
+enum err_code
+drill_verify(struct drill *d, struct err *err)
 {
-	struct err err = ERR_INIT;
+	struct verification *v = &d->verification;
 
-	if (on_primary(d, compare, &err) == ERR_NONE) {
-		d->verification.complete = true;
-		return;
+	if (drill_on_primary(d, compare, err) == ERR_NONE &&
+	    drill_find_writable(d, v->server, err) == ERR_NONE) {
+		v->complete = true;
+		return ERR_NONE;
 	}
-	memset(&d->verification, 0, sizeof d->verification);
-	d->verification.error = err;
+	memset(v, 0, sizeof *v);
+	v->error = *err;
+	return err->code;
 }
