@@ -77,11 +77,15 @@ may_be_adopted(struct pass *p, const struct subject *s)
 	       !pass_confirmed(p);
 }
 
-/* The dedicated connection runs only the first step of a fence: read_only. */
+/*
+ * The dedicated connection runs only the first step of a fence: read_only. The
+ * other steps follow, unless a rebuild ends all sessions by its restart.
+ */
 static void
 guard(struct pass *p, const struct subject *s)
 {
-	pass_attempt(p, s)->guarded = true;
+	if (!server_is_held_for(p->c, s->key, JOB_REBUILD))
+		pass_attempt(p, s)->guarded = true;
 	pass_add(p, ACTION_FENCE, s->key);
 }
 

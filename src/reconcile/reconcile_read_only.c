@@ -44,13 +44,7 @@ pass_note_fence(struct pass *p, const struct subject *s, bool complete)
 bool
 rule_void_fence(struct pass *p, const struct subject *s)
 {
-	if (!s->seen || !was_primary(s))
-		return false;
-	/* A rebuild has restarted it, so no client of its old role is left. */
-	if (server_is_held_for(p->c, s->key, JOB_REBUILD) && s->in->read_only &&
-	    instance_is_running(s->in))
-		pass_attempt(p, s)->guarded = false;
-	if (!is_fence_complete(p, s))
+	if (!s->seen || !was_primary(s) || !is_fence_complete(p, s))
 		return false;
 	if (s->in->read_only)
 		pass_attempt(p, s)->guarded = false;
