@@ -161,10 +161,13 @@ bool job_has_gtids(const struct instance *in);
 
 /* ---- job_auto.c ---- */
 
-/* Packs a command that updates the table "lossless". false: it is up to date.
+/*
+ * Packs a command that updates the member's row in the table "lossless".
+ * false: it is up to date.
  */
-bool job_track_lossless(
-    const struct job_input *cluster, const char *owner, struct buf *command);
+bool job_track_lossless(const struct job_input *cluster,
+    const struct control_cluster_member *member, const char *owner,
+    struct buf *command);
 /*
  * Whether a former primary shows that its commits have stopped waiting for
  * replicas since that evidence was stored. Only meaningful before its fence.

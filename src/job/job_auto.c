@@ -108,37 +108,32 @@ open_cluster(struct turn *t, const struct job_input *cluster,
 }
 
 bool
-job_track_lossless(
-    const struct job_input *cluster, const char *owner, struct buf *command)
+job_track_lossless(const struct job_input *cluster,
+    const struct control_cluster_member *member, const char *owner,
+    struct buf *command)
 {
-	const struct control_cluster_member *member;
+	const struct control_lossless *old =
+	    job_lossless(cluster->world->control, member->key);
+	struct control_lossless row = { .log = "", .extra = "" };
 	struct job_decision scratch;
-	struct control_iter it;
 	struct job_input in;
 	struct turn t;
 
+	if (cluster->record->recovery != 0 ||
+	    (old == NULL && member->role != ROLE_PRIMARY))
+		return false;
+	if (old != NULL)
+		row = *old;
 	open_cluster(&t, cluster, &in, &scratch, cluster->record->primary);
-	record_members(t.c, t.record->id, &it);
-	while (
-	    t.record->recovery == 0 && (member = control_next(&it)) != NULL) {
-		const struct control_lossless none = { .log = "", .extra = "" };
-		const struct control_lossless *old =
-		    job_lossless(t.c, member->key);
-		struct control_lossless row = old != NULL ? *old : none;
-
-		update_row(&t, member, &row);
-		/* Unchanged texts are still those of the stored row. */
-		if (old == NULL
-			? row.log[0] == '\0'
+	update_row(&t, member, &row);
+	/* Unchanged texts are still those of the stored row. */
+	if (old == NULL ? row.log[0] == '\0'
 			: row.log == old->log && row.extra == old->extra)
-			continue;
-		command_pack(command, note_lossless, .at = t.w->now,
-		    .key = member->key, .tenure = row.tenure, .log = row.log,
-		    .history = row.history, .timeout = row.timeout,
-		    .extra = row.extra, .owner = owner);
-		return true;
-	}
-	return false;
+		return false;
+	command_pack(command, note_lossless, .at = t.w->now, .key = member->key,
+	    .tenure = row.tenure, .log = row.log, .history = row.history,
+	    .timeout = row.timeout, .extra = row.extra, .owner = owner);
+	return true;
 }
 
 bool

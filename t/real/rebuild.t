@@ -184,7 +184,8 @@ sub test_filtered_donor {
 sub test_automatic {
 	my ($j) = @_;
 	$j->await_healthy;
-	$j->await_evidence;
+	# The new primary crashes before the next scan of the jobs.
+	is($j->api('graceful-master-takeover-auto/{a}/{b}')->{Code}, 'OK', 'a switchover');
 	my $old = $j->crash_diverged(301);
 	$j->topology->start($old);
 	$j->await_healthy;

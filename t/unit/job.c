@@ -386,7 +386,8 @@ decide_evidence(struct fixture *f)
 	struct buf b = { 0 };
 	bool stored;
 
-	if (job_track_lossless(&f->input, "", &b))
+	if (job_track_lossless(
+		&f->input, record_member(f->control, f->in[A].key), "", &b))
 		control_apply(f->control,
 		    (struct bin){ (uint8_t *)b.data, b.len }, &next, NULL,
 		    NULL);

@@ -30,6 +30,13 @@ bool job_progress_of(struct ctx *ctx, uint64_t id, struct job_progress *out);
  */
 bool jobs_have_unstored_result(struct ctx *ctx);
 
+/*
+ * Records the evidence for AutoRebuild at the end of a promotion. The new
+ * primary can fail before the next scan of the jobs actor.
+ */
+void
+jobs_track_new_primary(struct ctx *ctx, struct key primary, const char *owner);
+
 /* The name of this node in the table "saved_file"; in a. */
 const char *job_node_name(struct ctx *ctx, struct arena *a);
 /* Where saved transactions are kept; NULL if there is no such directory. */

@@ -114,6 +114,40 @@ start_rebuild(struct ctx *ctx, const struct job_input *in, const char *owner)
 	return true;
 }
 
+/* Returns the number of commands that it has sent. */
+static unsigned
+track_lossless(struct ctx *ctx, const struct job_input *in, const char *owner)
+{
+	const struct control_cluster_member *member;
+	struct buf command = { 0 };
+	struct control_iter it;
+	unsigned commands = 0;
+
+	record_members(in->world->control, in->record->id, &it);
+	while ((member = control_next(&it)) != NULL)
+		if (job_track_lossless(in, member, owner, &command)) {
+			control_send(ctx, &command);
+			commands++;
+		}
+	return commands;
+}
+
+void
+jobs_track_new_primary(struct ctx *ctx, struct key primary, const char *owner)
+{
+	struct world_board b;
+	struct arena a = { 0 };
+	struct job_input in = { .world = &b.world, .arena = &a };
+
+	world_board_open(&b, ctx, &primary, 1);
+	in.record = record_of(b.world.control, primary);
+	in.policy = job_policy_of(ctx, b.config->config, &a);
+	if (in.record != NULL && feature_level(b.world.control) >= FEATURE_4_1)
+		track_lossless(ctx, &in, owner);
+	arena_fini(&a);
+	world_board_close(&b);
+}
+
 struct scan {
 	char owner[OWNER_MAX];
 	unsigned commands;
@@ -123,7 +157,6 @@ struct scan {
 static void
 scan_cluster(struct jobs *self, struct ctx *ctx, struct scan *s, uint64_t id)
 {
-	struct buf command = { 0 };
 	struct world_board b;
 	struct arena a;
 	struct job_input in = { .world = &b.world,
@@ -132,13 +165,13 @@ scan_cluster(struct jobs *self, struct ctx *ctx, struct scan *s, uint64_t id)
 
 	arena_init(&a);
 	in.policy = job_policy_of(ctx, b.config->config, &a);
-	if (in.record != NULL)
+	if (in.record != NULL) {
+		unsigned commands = track_lossless(ctx, &in, s->owner);
+
+		s->commands += commands;
 		jobs_access_watch(&self->access, ctx, &in, b.config->config);
-	if (in.record != NULL && job_track_lossless(&in, s->owner, &command)) {
-		control_send(ctx, &command);
-		s->commands++;
-	} else if (in.record != NULL && !s->started) {
-		s->started = start_rebuild(ctx, &in, s->owner);
+		if (commands == 0 && !s->started)
+			s->started = start_rebuild(ctx, &in, s->owner);
 	}
 	arena_fini(&a);
 	world_board_close(&b);

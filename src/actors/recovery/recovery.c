@@ -20,6 +20,7 @@
 
 #include "actors/classes.h"
 #include "actors/consensus/consensus.h"
+#include "actors/job/jobs.h"
 #include "actors/recovery/recoveries.h"
 #include "actors/recovery/recovery_state.h"
 #include "base/mem.h"
@@ -450,6 +451,8 @@ begin_over(struct recovery *r, struct ctx *ctx)
 {
 	struct key chosen = r->chosen;
 
+	if (r->promoted)
+		jobs_track_new_primary(ctx, chosen, r->owner);
 	act_send(ctx, app_of(ctx)->recoveries, recovery_over,
 	    .code = r->err.code,
 	    .error = r->err.code != ERR_NONE ? r->err.text : NULL,
