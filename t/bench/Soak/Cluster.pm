@@ -141,12 +141,17 @@ sub start_servers {
 
 sub status { my ($self) = @_; return $self->api('cluster-status/shop') }
 
+sub runs_job {
+	my ($self) = @_;
+	return scalar grep { $_->{State} eq 'running' } @{ $self->api('jobs') };
+}
+
 sub is_reported_whole {
 	my ($self) = @_;
 	my $status = $self->status;
 	return (all { $status->{$_} } qw(Writable Durable Redundant ReadyToFailOver))
 	    && 2 == grep({ $_->{State} eq 'replicating' && $_->{SemiSync} } @{ $status->{Members} })
-	    && !grep { $_->{State} eq 'running' } @{ $self->api('jobs') };
+	    && !$self->runs_job;
 }
 
 # Asks the servers, because a report can be older than the fault.
