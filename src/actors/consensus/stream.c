@@ -71,6 +71,17 @@ stream_tls(const struct config *config, struct err *err)
 
 /* ---- reading and writing ---- */
 
+/* Whether the TLS error is only the end of the TCP connection. */
+static bool
+is_end_of_connection(unsigned long code)
+{
+#ifdef SSL_R_UNEXPECTED_EOF_WHILE_READING /* OpenSSL 3 */
+	if (ERR_GET_REASON(code) == SSL_R_UNEXPECTED_EOF_WHILE_READING)
+		return true;
+#endif
+	return code == 0;
+}
+
 /* Bytes; 0: not now; -1: it is over. */
 static ssize_t
 tls_result(SSL *ssl, int n, struct err *err)
@@ -89,12 +100,17 @@ tls_result(SSL *ssl, int n, struct err *err)
 	default: break;
 	}
 	code = ERR_peek_last_error();
-	why = code != 0 ? ERR_reason_error_string(code) : NULL;
+	/* A node that stops, or a host that reboots, rejects nothing. */
+	if (is_end_of_connection(code)) {
+		err_set(err, ERR_CLOSED, "connection closed by the peer");
+		ERR_clear_error();
+		return -1;
+	}
+	why = ERR_reason_error_string(code);
 	if (SSL_get_verify_result(ssl) == X509_V_ERR_HOSTNAME_MISMATCH)
 		why = "its certificate is for another host name. Renew that "
 		    "certificate, or set SSLSkipVerify";
-	err_set(err, ERR_DENIED, "TLS: %s", why != NULL ? why :
-	    "connection closed by the peer");
+	err_set(err, ERR_DENIED, "TLS: %s", why != NULL ? why : "unknown error");
 	ERR_clear_error();
 	return -1;
 }
