@@ -92,6 +92,7 @@ subtest 'an evacuation' => sub {
 	$t->stop($inside);
 	Topology::wait_for('the lost node', sub { $j->daemon->client('events') =~ /condition-began node-unreachable/ });
 	like($j->await_condition('writes-would-not-resume')->{Fix}, qr/\AComplete the planned work/, 'no advice gives up durability');
+	like($j->daemon->client('status'), qr/NOTICE Planned work .* evacuation of tag/, 'the status names it beside warnings');
 	is(take_events('condition-began planned-work'), 'condition-began planned-work', 'the webhook gets its beginning');
 	$t->start($inside);
 	$node->start;
