@@ -81,6 +81,7 @@ include t/lib/local.mk
 include t/raft/local.mk
 include t/group/local.mk
 include t/upgrade/local.mk
+include t/systemd/local.mk
 include t/runtime/local.mk
 include t/model/local.mk
 include t/moves/local.mk

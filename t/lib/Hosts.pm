@@ -125,12 +125,17 @@ sub make_files {
 	return;
 }
 
+# The shell command that runs another one on a terminal, and answers its questions.
+sub answering_yes {
+	my ($command) = @_;
+	return "printf 'y\\n%.0s' 1 2 3 4 5 6 | script -E never -qec '$command' /dev/null";
+}
+
 # Returns whether all commands succeeded, and their output.
 sub run {
 	my ($self, $name, $commands) = @_;
 	my $root = "$self->{dir}/$name";
-	my $shell = $name =~ /^orc/ ? "printf 'y\\n%.0s' 1 2 3 4 5 6 | script -E never -qec 'bash -e $root/commands' /dev/null"
-	    : "bash -e $root/commands";
+	my $shell = $name =~ /^orc/ ? answering_yes("bash -e $root/commands") : "bash -e $root/commands";
 	my %server = (flavour => $self->{flavour}, version => Topology::version($self->{flavour}));
 	Topology::write_file("$root/commands", Topology::statement_for(\%server, $commands));
 	delete local @ENV{ grep { /^(?:ORCHESTRATOR_(?!TEST)|MYSQL)|_proxy$/i } keys %ENV };
@@ -154,6 +159,11 @@ sub absent_lines {
 	} split /\n/, $expected;
 }
 
+sub recent_logs {
+	my ($self) = @_;
+	return map { Topology::read_file($_) =~ /((?:.*\n){0,25})\z/ } glob "$self->{dir}/orc*.log";
+}
+
 sub check {
 	my ($self, $name, $commands, $expected) = @_;
 	my ($succeeded, $output);
@@ -167,7 +177,7 @@ sub check {
 	my ($first) = $commands =~ /^([^#].*)/m;
 	return 1 if ok($good, "$name: $first");
 	diag("expected: $_") for absent_lines($output, $expected // q{});
-	diag($output =~ /^((?:Warning|orchestrator.*?):.*\n)/mg, $output, map { Topology::read_file($_) =~ /((?:.*\n){0,25})\z/ } glob "$self->{dir}/orc*.log");
+	diag($output =~ /^((?:Warning|orchestrator.*?):.*\n)/mg, $output, $self->recent_logs);
 	return 0;
 }
 

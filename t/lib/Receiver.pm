@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Receiver: an HTTP server on loopback that collects the requests of a webhook.
+# Receiver: an HTTP server, by default on loopback, that collects the requests of a webhook.
 #
 #	my $r = Receiver->new;		# $r->url is for the configuration
 #	$r->answer_with(503);		# or 'nothing'; at first 200
@@ -44,8 +44,8 @@ sub serve {
 }
 
 sub new {
-	my ($class) = @_;
-	my $listener = IO::Socket::INET->new(LocalAddr => '127.0.0.1', Listen => 16, Timeout => 1) or die "listen: $!\n";
+	my ($class, $address) = @_;
+	my $listener = IO::Socket::INET->new(LocalAddr => $address // '127.0.0.1', Listen => 16, Timeout => 1) or die "listen: $!\n";
 	my $self = bless { home => Topology->folder, port => $listener->sockport, parent => $$ }, $class;
 	$self->answer_with(200);
 	$self->{pid} = fork // die "fork: $!\n";
