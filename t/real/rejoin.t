@@ -137,6 +137,21 @@ sub pair {
 	return drop_named_channel($s, 'b');
 }
 
+sub leftover_test_channel {
+	my ($s) = @_;
+	my $t = $s->topology;
+	begin_pair($s, @ACCOUNT);
+	my $source = "TO MASTER_HOST = '127.0.0.1', MASTER_USER = 'none', MASTER_PORT = " . $t->port('b');
+	$s->sql('a', $s->is_mysql
+	    ? 'CHANGE REPLICATION SOURCE ' . $source =~ s/MASTER_/SOURCE_/gr . " FOR CHANNEL 'orchestrator_test'"
+	    : "CHANGE MASTER 'orchestrator_test' $source");
+	$t->kill('a');
+	$s->await_promotion('b');
+	$s->start('a');
+	await_source($s, 'a', 'b');
+	return $s->write_row('a');
+}
+
 Scenario->run(
 	'mysql 8.0: a semi-sync pair survives two failovers' => \&pair,
 	'mariadb: a semi-sync pair survives two failovers' => \&pair,
@@ -160,6 +175,9 @@ Scenario->run(
 		$s->write_row('a');
 		is_deeply(files_with_password($group->nodes), [], 'no node has written the password');
 	},
+
+	'mysql 8.0: the test channel of a switchover has survived a crash' => \&leftover_test_channel,
+	'mariadb: the test channel of a switchover has survived a crash' => \&leftover_test_channel,
 
 	'mariadb: a failed rejoin is repeated after a reload' => sub {
 		my ($s) = @_;

@@ -186,6 +186,7 @@ struct lane {
 	bool list_secret;
 	unsigned again;
 	bool begun_anew; /* channel_begin_anew() */
+	bool test_removed; /* test_channel_remove_first() */
 	int64_t received; /* its position after the previous slice of a wait */
 	unsigned repeats; /* after transient errors */
 	bool unknown;	 /* the outcome of the last statement */
@@ -580,6 +581,8 @@ void reply_binlog_start(const struct lane *l, struct binlog_start *start);
 /* run_test_channel.c; the source is in l->target. */
 void test_channel(struct lane *l, const struct sql_account *account);
 void test_channel_add_removal(struct lane *l); /* to the list */
+/* Inserts that removal before the current statement; only once for each list. */
+bool test_channel_remove_first(struct lane *l);
 #define TAKEOVER_REFUSED_ADVICE \
 	"The primary was not changed. Correct that error, or add --force " \
 	"(API: force=true) to switch over and leave that server behind"

@@ -87,7 +87,7 @@ list_begin(struct lane *l)
 	l->list_at = l->list_optional = 0;
 	l->list_secret = false;
 	l->again = l->repeats = 0;
-	l->unknown = l->begun_anew = false;
+	l->unknown = l->begun_anew = l->test_removed = false;
 	err_clear(&l->trouble);
 }
 
@@ -170,7 +170,8 @@ lane_remedy(struct lane *l)
 static bool
 apply_remedy(struct lane *l, const char *text, enum remedy remedy)
 {
-	if (remedy == REMEDY_RESET && channel_begin_anew(l)) {
+	if ((remedy == REMEDY_RESET && channel_begin_anew(l)) ||
+	    (remedy == REMEDY_REMOVE_TEST && test_channel_remove_first(l))) {
 		send_next(l);
 		return true;
 	}

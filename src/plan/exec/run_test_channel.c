@@ -58,6 +58,23 @@ test_channel_add_removal(struct lane *l)
 	list_mark_optional(l); /* it may not exist */
 }
 
+bool
+test_channel_remove_first(struct lane *l)
+{
+	struct buf rest = { 0 };
+
+	if (l->test_removed || l->list_at < l->list_optional)
+		return false;
+	l->test_removed = true;
+	buf_add(&rest, l->list.data + l->list_at, l->list.len - l->list_at);
+	buf_reset(&l->list);
+	l->list_at = 0;
+	test_channel_add_removal(l);
+	buf_add(&l->list, rest.data, rest.len);
+	buf_fini(&rest);
+	return true;
+}
+
 static void
 on_removed(struct lane *l)
 {

@@ -11,6 +11,7 @@ enum remedy {
 	REMEDY_STOP_THREADS,
 	REMEDY_RESET,	     /* RESET REPLICA, which discards the relay log */
 	REMEDY_KEEP_APPLIER, /* go on while the SQL thread runs */
+	REMEDY_REMOVE_TEST,  /* a crash may have left the test channel */
 };
 
 struct replication_error {
