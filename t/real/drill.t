@@ -6,6 +6,7 @@
 use strict;
 use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
+use Helper;
 use JSON::PP qw(decode_json);
 use Scenario;
 use Test::More;
@@ -37,7 +38,7 @@ sub start {
 	local $ENV{PATH} = "$ENV{top_srcdir}/src/client:$ENV{PATH}";
 	local $ENV{MYSQL_PWD} = $PASSWORD;
 	local $ENV{ORCHESTRATOR_API} = $s->daemon->url;
-	$drill{pid} = open $drill{output}, '-|', Daemon::binary(), 'drill', (map { $s->addr($_) } qw(a b c)),
+	$drill{pid} = open $drill{output}, '-|', Daemon::binary(), 'drill', $s->{proxy} // (map { $s->addr($_) } qw(a b c)),
 	    qw(-user drill -json -yes -duration 10m -schema), $SCHEMA, @flags or die "drill: $!\n";
 	$s->soon('the drill writes', sub {
 		($drill{table}) = map {"$QUOTED.$_"} grep { !$before{$_} } tables($s, 'a');
@@ -152,6 +153,45 @@ sub two_writers {
 	return $s->topology->wait_applied(qw(a b c));
 }
 
+# Returns once this HAProxy listens. It shares its port with an earlier one.
+sub start_proxy {
+	my ($s, @servers) = @_;
+	my $base = $s->topology->dir . '/proxy-' . join q{}, @servers;
+	Topology::write_file("$base.cfg", join "\n", 'listen mysql', "bind $s->{proxy}", 'balance roundrobin',
+	    (map { "server $_ " . $s->addr($_) } @servers), 'listen last', "bind unix\@$base.sock", q{});
+	my $pid = Helper::start($s->topology, 'haproxy-' . @servers, Topology::find_program('haproxy'), '-db', '-f', "$base.cfg");
+	Topology::wait_for('HAProxy', sub { -e "$base.sock" });
+	return $pid;
+}
+
+sub two_writers_behind_proxy {
+	my ($s) = @_;
+	begin($s);
+	local $s->{proxy} = '127.0.0.1:' . Topology::free_port('127.0.0.1', {});
+	my $first = start_proxy($s, 'a');
+	my $drill = start($s, '-timeout', '0.3');
+	$s->sql('c', 'STOP SLAVE; SET GLOBAL read_only = 0');
+	my $second = start_proxy($s, qw(a c));
+	kill 'USR1', $first;    # it keeps its connections
+	my ($status, $report) = finish($drill, 'INT');
+	is($status, 1, 'the drill is not verified');
+	like($report->{Error}, qr/two servers are writable/, 'it has the cause');
+	kill 'KILL', $first, $second;
+	return $s->topology->kill('c');
+}
+
+sub lost_table {
+	my ($s) = @_;
+	begin($s);
+	$s->sql($_, 'STOP SLAVE') for qw(b c);
+	my $drill = start($s);
+	$s->topology->kill('a');
+	$s->set('b', read_only => 0);
+	my ($status, $report) = finish($drill, 'INT');
+	is($status, 3, 'the drill fails');
+	return is($report->{Lost}{Count}, $report->{Acknowledged}, 'all rows are lost');
+}
+
 sub locked_table {
 	my ($s) = @_;
 	begin($s);
@@ -206,4 +246,6 @@ Scenario->run(
 	'mariadb: no primary at the end' => \&no_primary,
 	'a crash with semi-sync' => \&crash,
 	'mariadb: an asynchronous failover' => \&asynchronous_loss,
+	'mariadb: a new primary that lacks the table' => \&lost_table,
+	'mariadb: two writable servers behind one address' => \&two_writers_behind_proxy,
 );

@@ -165,7 +165,8 @@ prepare(struct drill *d)
 	    drill_find_primary(d, &err) != ERR_NONE)
 		say("drill: %s", err.text);
 	else if (drill_create_table(d, &err) != ERR_NONE)
-		say("drill: cannot create its table: %s", err.text);
+		say("drill: cannot create its table in the schema %s: %s",
+		    d->options.schema, err.text);
 	else if (drill_verify(d, &err) != ERR_NONE)
 		say("drill: cannot use its table: %s", err.text);
 	return err.code == ERR_NONE;
@@ -183,6 +184,10 @@ clean_up(struct drill *d, bool is_primary_known)
 		drill_drop_table(d, &err);
 	if (d->table_may_exist || d->create_is_unanswered)
 		say("drill: its table may remain. Run on the primary: DROP TABLE IF EXISTS %s",
+		    d->table);
+	else if (d->client != NULL &&
+		 (!is_primary_known || d->verification.lacks_table))
+		say("drill: a server that does not replicate may still have the table %s",
 		    d->table);
 }
 

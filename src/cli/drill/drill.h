@@ -67,10 +67,16 @@ struct wrong_rows {
 	size_t ranges;
 };
 
+struct writable_server {
+	uint64_t id;		 /* @@server_id */
+	char name[KEY_TEXT_MAX]; /* @@hostname and @@port; "": none was found */
+};
+
 struct verification {
 	bool complete;
-	struct err error;	   /* otherwise */
-	char server[KEY_TEXT_MAX]; /* @@hostname and @@port of the primary */
+	struct err error;	       /* otherwise */
+	struct writable_server server; /* whose rows were read */
+	bool lacks_table;
 	struct wrong_rows lost, duplicated;
 	uint64_t unknown_present;
 };
@@ -133,9 +139,12 @@ enum err_code drill_on_primary(
     struct drill *d, bool (*work)(struct drill_session *s), struct err *err);
 /* Fails if read_only would not stop the account. */
 bool drill_check_account(struct drill_session *s);
-/* Fails if the addresses lead to two writable servers; else names the one. */
-enum err_code
-drill_find_writable(struct drill *d, char name[KEY_TEXT_MAX], struct err *err);
+/* Starts a transaction, and names its server if that is writable. */
+bool drill_begin(struct drill_session *s, struct writable_server *out);
+/* Fails if the addresses lead to two writable servers, counting the given one.
+ */
+enum err_code drill_check_one_writable(
+    struct drill *d, struct writable_server first, struct err *err);
 
 /* table.c */
 enum err_code drill_create_table(struct drill *d, struct err *err);

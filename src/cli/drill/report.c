@@ -112,7 +112,7 @@ report_text(const struct drill *d, struct buf *out)
 	for (size_t i = 0; i < seen->pauses; i++)
 		pause_text(out, seen, &seen->pause[i]);
 	if (v->complete) {
-		text_line(out, "Verified on: %s", v->server);
+		text_line(out, "Verified on: %s", v->server.name);
 		text_line(out,
 		    "Commits of unknown outcome: %" PRIu64 ", of which %" PRIu64
 		    " are in the table",
@@ -219,7 +219,7 @@ report_json(const struct drill *d, struct buf *out)
 		pause_json(&w, seen, &seen->pause[i]);
 	json_end(&w);
 	if (v->complete) {
-		json_kstr(&w, "VerifiedOn", v->server);
+		json_kstr(&w, "VerifiedOn", v->server.name);
 		json_kuint(&w, "UnknownPresent", v->unknown_present);
 		rows_json(&w, "Lost", &v->lost);
 		rows_json(&w, "Duplicated", &v->duplicated);

@@ -6,6 +6,7 @@
 #include "config.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -111,42 +112,63 @@ drill_check_account(struct drill_session *s)
 }
 
 /* In a transaction, a proxy sends the SELECT where it sends writes. */
-static bool
-select_identity(struct drill_session *s)
+bool
+drill_begin(struct drill_session *s, struct writable_server *out)
 {
-	return drill_query(s, "START TRANSACTION") &&
-	       drill_query(s,
-		   "SELECT @@server_id, @@hostname, @@port FROM DUAL "
-		   "WHERE CONCAT(@@read_only, '') IN ('0', 'OFF') LIMIT 1");
+	*out = (struct writable_server){ 0 };
+	if (!drill_query(s, "START TRANSACTION") ||
+	    !drill_query(s,
+		"SELECT @@server_id, @@hostname, @@port FROM DUAL "
+		"WHERE CONCAT(@@read_only, '') IN ('0', 'OFF') LIMIT 1"))
+		return false;
+	if (s->result.rows == 1 && s->result.columns == 3) {
+		out->id = strtoull(s->result.cell[0], NULL, 10);
+		snprintf(out->name, sizeof out->name, "%s:%s",
+		    s->result.cell[1], s->result.cell[2]);
+	}
+	return true;
+}
+
+/* A proxy can send each new connection to another server. */
+enum { CONNECTIONS_PER_ADDRESS = 4 };
+
+static enum err_code
+check_address(struct drill_session *s, size_t address,
+    struct writable_server *first, struct err *err)
+{
+	for (unsigned i = 0; i < CONNECTIONS_PER_ADDRESS; i++) {
+		struct writable_server found;
+		unsigned errnum;
+		bool answered;
+
+		err_clear(s->err);
+		s->connection.address = address;
+		answered = drill_connect(s->drill, &s->connection, &errnum,
+			       s->err) == ERR_NONE &&
+			   drill_begin(s, &found);
+		drill_give_up_address(s->drill, &s->connection);
+		if (!answered) /* a former primary may be down */
+			break;
+		if (first->name[0] == '\0')
+			*first = found;
+		else if (found.name[0] != '\0' && found.id != first->id)
+			return err_set(err, ERR_INVALID,
+			    "two servers are writable: %s and %s. Set read_only on the one that is not the primary",
+			    first->name, found.name);
+	}
+	return ERR_NONE;
 }
 
 enum err_code
-drill_find_writable(struct drill *d, char name[KEY_TEXT_MAX], struct err *err)
+drill_check_one_writable(
+    struct drill *d, struct writable_server first, struct err *err)
 {
-	struct drill_session s = { .drill = d };
+	struct err ignored = ERR_INIT;
+	struct drill_session s = { .drill = d, .err = &ignored };
 	enum err_code code = ERR_NONE;
-	const char *first_id = NULL;
 
-	name[0] = '\0';
-	for (size_t i = 0; code == ERR_NONE && i < d->options.addresses.n;
-	     i++) {
-		struct err ignored =
-		    ERR_INIT; /* a former primary may be down */
-		const char **cell;
-
-		if (!visit(&s, select_identity, &ignored) ||
-		    s.result.rows != 1 || s.result.columns != 3)
-			continue;
-		cell = s.result.cell;
-		if (first_id == NULL) {
-			first_id = cell[0];
-			snprintf(name, KEY_TEXT_MAX, "%s:%s", cell[1], cell[2]);
-		} else if (strcmp(first_id, cell[0]) != 0) {
-			code = err_set(err, ERR_INVALID,
-			    "two servers are writable: %s and %s:%s. Set read_only on the one that is not the primary",
-			    name, cell[1], cell[2]);
-		}
-	}
+	for (size_t i = 0; code == ERR_NONE && i < d->options.addresses.n; i++)
+		code = check_address(&s, i, &first, err);
 	arena_fini(&s.arena);
 	return code;
 }

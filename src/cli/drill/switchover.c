@@ -120,7 +120,10 @@ drill_switch_over(void *drill)
 	const char *cluster = d->options.cluster;
 	struct err *err = &d->switchover_error;
 
-	if (!await_turn(d, d->seen.began) || !switch_to(cluster, NULL))
+	if (!await_turn(d, d->seen.began))
+		err_set(err, ERR_SERVER,
+		    "the drill has ended before its first switchover");
+	else if (!switch_to(cluster, NULL))
 		err_set(err, ERR_SERVER,
 		    "the switchover from %s was not completed. Check " CLIENT
 		    " status %s",

@@ -10,7 +10,7 @@
 
 #include "cli/drill/drill.h"
 
-enum { ROWS_PER_QUERY = 10000 };
+enum { ROWS_PER_QUERY = 10000, ERROR_NO_SUCH_TABLE = 1146 };
 
 static uint64_t
 random_number(void)
@@ -54,9 +54,9 @@ enum err_code
 drill_create_table(struct drill *d, struct err *err)
 {
 	struct buf schema = { 0 };
-	char writable[KEY_TEXT_MAX];
 
-	if (drill_find_writable(d, writable, err) != ERR_NONE)
+	if (drill_check_one_writable(d, (struct writable_server){ 0 }, err) !=
+	    ERR_NONE)
 		return err->code;
 	for (const char *c = d->options.schema; *c != '\0'; c++)
 		buf_pad(&schema, *c, *c == '`' ? 2 : 1);
@@ -105,6 +105,10 @@ select_copies(struct drill_session *s, unsigned client, uint64_t first)
 {
 	arena_fini(&s->arena);
 	arena_init(&s->arena);
+	if (s->drill->verification.lacks_table) {
+		s->result.rows = 0;
+		return true;
+	}
 	if (!drill_query(s,
 		arena_printf(&s->arena,
 		    "SELECT number, COUNT(*) FROM %s WHERE client = %u AND number BETWEEN %" PRIu64
@@ -148,6 +152,24 @@ compare_client(struct drill_session *s, const struct drill_client *client)
 	return true;
 }
 
+/* A failover loses even the table if the new primary was far enough behind. */
+static bool
+commit_marker(struct drill_session *s, uint64_t marker)
+{
+	struct drill *d = s->drill;
+
+	if (drill_query(s,
+		arena_printf(&s->arena,
+		    "INSERT INTO %s (client, number) VALUES (0, %" PRIu64 ")",
+		    d->table, marker)))
+		return true;
+	if (d->client == NULL || s->result.errnum != ERROR_NO_SUCH_TABLE)
+		return false;
+	err_clear(s->err);
+	d->verification.lacks_table = true;
+	return true;
+}
+
 /*
  * A commit proves that this is the primary. A transaction that sees that commit
  * has all earlier ones too, wherever a proxy sends it.
@@ -156,18 +178,19 @@ static bool
 compare(struct drill_session *s)
 {
 	struct drill *d = s->drill;
+	struct verification *v = &d->verification;
 	uint64_t marker = random_number();
 
-	memset(&d->verification, 0, sizeof d->verification);
-	if (!drill_query(s,
-		arena_printf(&s->arena,
-		    "INSERT INTO %s (client, number) VALUES (0, %" PRIu64 ")",
-		    d->table, marker)) ||
+	memset(v, 0, sizeof *v);
+	if (!commit_marker(s, marker) ||
 	    !drill_query(s, "SET sql_big_selects = 1") ||
-	    !drill_query(s, "START TRANSACTION") ||
-	    !select_copies(s, 0, marker))
+	    !drill_begin(s, &v->server) || !select_copies(s, 0, marker))
 		return false;
-	if (s->result.rows == 0) {
+	if (v->server.name[0] == '\0') {
+		err_set(s->err, ERR_INVALID, "the server is read-only");
+		return false;
+	}
+	if (s->result.rows == 0 && !v->lacks_table) {
 		err_set(s->err, ERR_INVALID,
 		    "a transaction does not see the previous commit");
 		return false;
@@ -184,7 +207,7 @@ drill_verify(struct drill *d, struct err *err)
 	struct verification *v = &d->verification;
 
 	if (drill_on_primary(d, compare, err) == ERR_NONE &&
-	    drill_find_writable(d, v->server, err) == ERR_NONE) {
+	    drill_check_one_writable(d, v->server, err) == ERR_NONE) {
 		v->complete = true;
 		return ERR_NONE;
 	}
