@@ -138,7 +138,7 @@ node_reports_open(struct node_reports *r, struct ctx *ctx)
 			r->leader = &r->node[r->n];
 		add_node(r, ctx, board_get(ctx, BOARD_NODE, m->address),
 		    (struct node_report){ .name = m->address,
-			.connected = m->up,
+			.connected = m->answers,
 			.voter = m->voter });
 	}
 }

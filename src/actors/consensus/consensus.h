@@ -19,7 +19,8 @@ struct raft_shown { /* a member */
 	char address[RAFT_ADDRESS_MAX];
 	char uri[LINK_TEXT_MAX]; /* "" when it was never connected */
 	bool voter;
-	bool up;	 /* it answers this node */
+	bool up;	 /* it is connected to this node */
+	bool answers;	 /* and does not hang, as far as this node knows */
 	uint64_t match;	 /* as the leader knows */
 	/* by_lease only: */
 	char token[65], version[32], command[64];

@@ -19,6 +19,8 @@
 
 /* Who seeks the group is listened to for so long. */
 #define STRANGER_FOR DUR_S(5)
+/* The connections of a node that hangs stay open. */
+#define SILENT_AFTER DUR_S(5)
 
 /* ---- addresses ---- */
 
@@ -342,6 +344,7 @@ show_members(struct consensus *c, struct raft_shared *r, mono_t now)
 		strcpy(s->uri, self ? c->uri : n != NULL ? n->uri : "");
 		s->match = raft_peer(c->raft, s->id, now, &p) ? p.match :
 		    self ? raft_last(c->raft) : 0;
+		s->answers = s->up && p.silent.us < SILENT_AFTER.us;
 		if (s->id == raft_leader(c->raft)) {
 			strcpy(r->leader, s->address);
 			strcpy(r->leader_uri, s->uri);

@@ -61,7 +61,7 @@ add_node(void *arg, const struct lease_node *n)
 	snprintf(to->command, sizeof to->command, "%s", n->command);
 	to->began = n->began;
 	to->seen = n->seen;
-	to->up = true;
+	to->up = to->answers = true;
 	l->n++;
 }
 

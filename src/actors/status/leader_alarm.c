@@ -64,9 +64,15 @@ leader_alarm_update(struct leader_alarm *a, struct ctx *ctx)
 
 	if (r == NULL)
 		return;
-	/* A group that is still being formed has no failover to lose. */
-	if (r->healthy || (!r->by_lease && r->group == 0 && !a->has_had_leader))
+	/*
+	 * The time counts from the first update without a leader, because this
+	 * process may have hung. A group that is still being formed has no
+	 * failover to lose.
+	 */
+	if (a->was_healthy ||
+	    (!r->by_lease && r->group == 0 && !a->has_had_leader))
 		a->leaderless_since = act_now(ctx);
+	a->was_healthy = r->healthy;
 	a->has_had_leader |= r->healthy;
 	a->raised =
 	    !r->healthy &&

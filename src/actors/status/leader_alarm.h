@@ -12,11 +12,12 @@
 struct leader_alarm {
 	bool raised;
 	struct notification
-	    notification;	 /* about the last change of "raised" */
-	bool has_had_leader;	 /* in this process */
-	mono_t leaderless_since; /* or else the time of the last update */
-	char *marker;		 /* path of a file; NULL without RaftDataDir */
-	bool remembered;	 /* that file exists */
+	    notification;    /* about the last change of "raised" */
+	bool has_had_leader; /* in this process */
+	bool was_healthy;    /* at the last update */
+	mono_t leaderless_since;
+	char *marker;	 /* path of a file; NULL without RaftDataDir */
+	bool remembered; /* that file exists */
 	struct arena arena;
 };
 

@@ -104,7 +104,7 @@ write_raft(struct prom *p, struct ctx *ctx)
 	prom_gauge(p, "raft_member_up", "1 if the member is connected.");
 	for (unsigned i = 0; raft && i < r->n; i++) {
 		prom_label(p, "member", r->member[i].address);
-		prom_value(p, r->member[i].up);
+		prom_value(p, r->member[i].answers);
 	}
 	shared_unref(r);
 }

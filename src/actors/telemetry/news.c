@@ -261,7 +261,7 @@ raft_digest(const struct raft_shared *r)
 		const struct raft_shown *m = &r->member[i];
 
 		d = digest_bytes(d, m->address, strlen(m->address));
-		d = digest_bytes(d, &m->up, sizeof m->up);
+		d = digest_bytes(d, &m->answers, sizeof m->answers);
 	}
 	return d;
 }

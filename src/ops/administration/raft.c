@@ -103,7 +103,7 @@ member_json(struct json *w, const struct raft_shown *m)
 	json_kstr(w, "Address", m->address);
 	json_kstr(w, "URI", m->uri);
 	json_kbool(w, "Votes", m->voter);
-	json_kbool(w, "Connected", m->up);
+	json_kbool(w, "Connected", m->answers);
 	json_kint(w, "LogIndex", (int64_t)m->match);
 	json_end(w);
 }
