@@ -74,6 +74,14 @@ struct selection {
 
 /* ---- the audit log ---- */
 
+static int
+log_level_of(const struct control_event *e)
+{
+	if (e->kind != EVENT_CONDITION_BEGAN && e->kind != EVENT_OUTAGE_BEGAN)
+		return LOG_NOTICE;
+	return e->severity == SEVERITY_CRITICAL ? LOG_ERROR : LOG_WARNING;
+}
+
 static void
 audit_new_events(
     struct notifier *n, struct ctx *ctx, const struct control *control)
@@ -89,7 +97,7 @@ audit_new_events(
 		    .type = event_kind_name(e->kind), .server = e->server,
 		    .cluster =
 			report_alias(ctx, e->cluster, e->cluster_name, &a),
-		    .message = event_sentence(e, &a),
+		    .message = event_sentence(e, &a), .level = log_level_of(e),
 		    .notable =
 			e->kind == EVENT_REQUEST ||
 			(e->severity >= SEVERITY_WARNING &&

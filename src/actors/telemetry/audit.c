@@ -220,7 +220,7 @@ on_audit_event(struct audit *a, struct ctx *ctx, const struct msg_audit_event *m
 		to_log(ctx, &e, true);
 	a->logged = key;
 	if (m->notable)
-		act_log(ctx, LOG_NOTICE, "%s%s%s: %s", e.type,
+		act_log(ctx, m->level, "%s%s%s: %s", e.type,
 		    e.cluster[0] != '\0' ? " in " : "", e.cluster, e.message);
 	a->logged = KEY_NONE;
 	arena_fini(&arena);
