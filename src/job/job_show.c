@@ -98,7 +98,7 @@ saved_note(
 		return discarded_note(job, file, a);
 	return arena_printf(a,
 	    "%s. Saved transactions: %" PRIu64
-	    " (%s), at /api/saved-transactions/%" PRIu64,
+	    " (%s). To download them: orchestrator-client saved-transactions %" PRIu64,
 	    discarded_note(job, file, a), file->count,
 	    job->unacknowledged ? "never acknowledged"
 				: "may have been acknowledged",

@@ -80,7 +80,8 @@ note_change(struct tracked_condition *t, const struct summary *s, wall_t now)
 {
 	if (t->present != NULL)
 		t->settles = time_to_begin(t->present, s);
-	else if (wall_sub(now, t->changed).us >= t->settles.us)
+	else if (wall_sub(now, t->changed).us >= t->settles.us &&
+		 t->what != CONCERN_PLANNED_WORK)
 		t->past++;
 	t->observed = true;
 	t->changed = now;

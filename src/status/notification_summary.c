@@ -259,16 +259,31 @@ is_among(const char *code, const enum concern *list, size_t n)
 }
 
 /* These notices leave the cluster intact, but an operator must know of them. */
-static enum severity
-severity_for_operator(const struct control_open_condition *open)
+static bool
+is_operator_notice(const char *code)
 {
 	static const enum concern notices[] = { CONCERN_HOOK_FAILED,
 		CONCERN_JOB_FAILED, CONCERN_SWITCHOVER_FAILED, CONCERN_WEBHOOK,
 		CONCERN_SERVER_CERTIFICATE, CONCERN_PLANNED_WORK };
 
-	return is_among(open->code, notices, MEM_COUNT(notices))
-		   ? SEVERITY_WARNING
-		   : (enum severity)open->severity;
+	return is_among(code, notices, MEM_COUNT(notices));
+}
+
+static enum severity
+severity_for_operator(const struct control_open_condition *open)
+{
+	return is_operator_notice(open->code) ? SEVERITY_WARNING
+					      : (enum severity)open->severity;
+}
+
+/* These predict the result of a failover, so they end when an outage begins. */
+static bool
+is_prediction(const char *code)
+{
+	static const enum concern predictions[] = { CONCERN_NO_COMMITS,
+		CONCERN_NO_CANDIDATE, CONCERN_SLOW_FAILOVER };
+
+	return is_among(code, predictions, MEM_COUNT(predictions));
 }
 
 static bool
@@ -283,7 +298,7 @@ is_node_in_planned_work(const struct control *c, const char *address)
 	return planned;
 }
 
-/* Whether it is a usual effect of a job, an evacuation or a recent incident. */
+/* Whether it is a usual effect of planned work, a promotion or an incident. */
 static bool
 is_expected(const struct notification_case *c, uint64_t cluster,
     const struct merged_condition *condition)
@@ -295,8 +310,9 @@ is_expected(const struct notification_case *c, uint64_t cluster,
 		return true;
 	if (condition->what == CONCERN_NODE_DOWN)
 		return is_node_in_planned_work(c->control, condition->server);
-	if (condition->what == CONCERN_OUT_OF_SERVICE)
-		return job_of_cluster(c->control, cluster, JOB_RUNNING) != NULL;
+	if (is_prediction(concern_name(condition->what)) &&
+	    c->summary_of(c->arg, cluster)->changes_primary)
+		return true;
 	if (i == NULL || condition->what == CONCERN_HOOK_FAILED ||
 	    (critical && concern_breaks_promise(condition->what)))
 		return false;
@@ -344,14 +360,13 @@ problem_lasts(
 	static const enum concern absences[] = { CONCERN_UNREACHABLE,
 		CONCERN_STOPPED, CONCERN_LOST, CONCERN_FORMER, CONCERN_DIVERGED,
 		CONCERN_OUT_OF_SERVICE, CONCERN_DISK_FULL };
-	/* These predict an outage, and end when it begins. */
-	static const enum concern predictions[] = { CONCERN_NO_COMMITS,
-		CONCERN_NO_CANDIDATE, CONCERN_SLOW_FAILOVER };
 	const struct summary *s = c->summary_of(c->arg, sent->cluster);
 
 	if (s == NULL)
 		return false;
-	if (is_among(sent->code, predictions, MEM_COUNT(predictions)))
+	if (is_operator_notice(sent->code))
+		return find_condition(s, sent->code, sent->server) != NULL;
+	if (is_prediction(sent->code))
 		return s->outage != NULL ||
 		       find_condition(s, sent->code, NULL) != NULL;
 	if (!is_among(sent->code, absences, MEM_COUNT(absences)))

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The conditions of evacuations and restarts; see planned_work.h. */
+/* The conditions of evacuations, restarts and rebuilds; see planned_work.h. */
 #include "config.h"
 
 #include "status/planned_work.h"
@@ -16,15 +16,29 @@ is_running_restart(const struct control_job *job)
 	       (job->kind == JOB_RESTART || job->kind == JOB_ROLLING_RESTART);
 }
 
-static const struct control_job *
-running_restart(const struct status *s)
+/* Whether a running job is a restart, or a rebuild that an operator requested.
+ */
+static bool
+is_planned(const struct control_job *job)
 {
-	const struct control_job *job =
-	    s->c.record != NULL ? job_of_cluster(s->c.world->control,
-				      s->c.record->id, JOB_RUNNING)
-				: NULL;
+	return is_running_restart(job) ||
+	       (job != NULL && job->kind == JOB_REBUILD && !job->automatic);
+}
 
-	return is_running_restart(job) ? job : NULL;
+static const struct control_job *
+running_job(const struct status *s)
+{
+	return s->c.record != NULL ? job_of_cluster(s->c.world->control,
+					 s->c.record->id, JOB_RUNNING)
+				   : NULL;
+}
+
+static const struct control_job *
+planned_job(const struct status *s)
+{
+	const struct control_job *job = running_job(s);
+
+	return is_planned(job) ? job : NULL;
 }
 
 /* The running evacuation if it includes a member of the cluster; or NULL. */
@@ -53,13 +67,14 @@ planned_work_explains(const struct status *s, const struct forecast_concern *c)
 	const struct control_job *job;
 
 	if (lacks_replica(c))
-		return running_restart(s) != NULL ||
-		       running_evacuation(s) != NULL;
+		return planned_job(s) != NULL || running_evacuation(s) != NULL;
+	if (c->what == CONCERN_OUT_OF_SERVICE)
+		return running_job(s) != NULL;
 	if (c->what != CONCERN_UNREACHABLE && c->what != CONCERN_FORMER)
 		return false;
-	job = running_restart(s);
+	job = planned_job(s);
 	return job != NULL && key_eq(job->server, c->server) &&
-	       (job->hold == HOLD_RESTARTING || c->what == CONCERN_FORMER);
+	       (job->hold >= HOLD_RESTARTING || c->what == CONCERN_FORMER);
 }
 
 bool
@@ -70,7 +85,7 @@ planned_work_covers(const struct control *c, struct key server)
 	    r != NULL ? job_of_cluster(c, r->id, JOB_RUNNING) : NULL;
 
 	return evacuated_server(c, server) != NULL ||
-	       (is_running_restart(job) && key_eq(job->server, server));
+	       (is_planned(job) && key_eq(job->server, server));
 }
 
 bool
@@ -112,7 +127,7 @@ void
 planned_work_check(struct status *s)
 {
 	const struct control_evacuation *e = running_evacuation(s);
-	const struct control_job *job = running_restart(s);
+	const struct control_job *job = planned_job(s);
 
 	if (e != NULL)
 		status_add(s, CONCERN_PLANNED_WORK, KEY_NONE,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Planned work: an evacuation, or a job that restarts servers. The status names
- * it, and webhooks with Summary omit the conditions that it causes. Pure.
+ * Planned work: an evacuation, a restart, or a requested rebuild. The status
+ * names it, and webhooks with Summary omit the conditions that it causes. Pure.
  */
 #ifndef ORC_STATUS_PLANNED_WORK_H
 #define ORC_STATUS_PLANNED_WORK_H
@@ -13,7 +13,7 @@ void planned_work_check(struct status *s);
 /* Whether the condition is a usual effect of the cluster's planned work. */
 bool
 planned_work_explains(const struct status *s, const struct forecast_concern *c);
-/* Whether the server is evacuated, or is the present one of a restart. */
+/* Whether the server is evacuated, or is the present one of such a job. */
 bool planned_work_covers(const struct control *c, struct key server);
 /* Whether planned work may have stopped this host. */
 bool planned_work_covers_host(const struct control *c, const char *host);

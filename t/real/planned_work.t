@@ -1,7 +1,7 @@
 #!/usr/bin/env perl
 # SPDX-License-Identifier: Apache-2.0
 #
-# What an operator sees of restarts and evacuations in a raft group: commands while the
+# What an operator sees of restarts, rebuilds and evacuations in a raft group: commands while the
 # leader is stopped, the status, the history, the error of a hook, and the messages of a
 # summary webhook.
 use strict;
@@ -100,6 +100,30 @@ subtest 'an evacuation' => sub {
 	$j->api('end-evacuation');
 	is(take_events('condition-ended planned-work'), 'condition-ended planned-work', 'and only its end');
 	await_ready();
+};
+
+subtest 'a rebuild' => sub {
+	my ($replica) = grep { $_ ne $j->primary } $t->names;
+	my $may_copy = $t->dir . '/may-copy';
+	configure(RebuildProcesses => [ "until [ -e $may_copy ]; do sleep 0.1; done; " . $j->backup_hook ]);
+	my $id = $j->request("rebuild/{$replica}");
+	is(take_events('condition-began planned-work'), 'condition-began planned-work', 'the webhook gets its beginning');
+	Topology::write_file($may_copy, q{});
+	is($j->await($id)->{State}, 'succeeded', 'the job succeeds');
+	is(take_events('condition-ended planned-work'), 'condition-ended planned-work', 'and only its end');
+	await_ready();
+};
+
+subtest 'a node that hangs' => sub {
+	my $leader = $group->leader;
+	my ($node) = grep { $_ != $leader } $group->nodes;
+	$node->signal('STOP');
+	my $events = take_events('condition-began node-unreachable');
+	like($leader->client('nodes'), qr/^ +\Q$node->{raft}\E +voter +NO /m, 'the table of the nodes shows it');
+	$node->signal('CONT');
+	is("$events, " . take_events('condition-ended node-unreachable'),
+	    'condition-began node-unreachable, condition-ended node-unreachable', 'it reports no loss of the leader');
+	like($leader->log, qr/ WARNING .*event-condition-began: .* is unreachable/, 'the log has a warning');
 };
 
 my ($runs, $may_end) = map { $t->dir . "/$_" } qw(runs may-end);
