@@ -14,6 +14,7 @@ nobase_dist_doc_DATA = \
 	%D%/design.md \
 	%D%/drill.md \
 	%D%/durability.md \
+	%D%/evidence.md \
 	%D%/existing-cluster.md \
 	%D%/explorer.md \
 	%D%/faq.md \
