@@ -7,7 +7,7 @@
  * spills into the sender's own list, which is flushed before its next turn.  A
  * worker with nothing to do sleeps in a futex (ck_ec) or in epoll_wait when it
  * has descriptors: an idle process uses no CPU.  How it works and what it
- * costs: doc/design.md and doc/benchmarks.md.
+ * costs: doc/design.md and t/bench/runtime.c.
  *
  * Bounds: 1024 threads and ports, 4 million actors, 16 million timers, a ring
  * holds 1023 cells.  n threads and ports have n * n rings of 8 KB, of which
