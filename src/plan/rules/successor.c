@@ -126,18 +126,20 @@ lag_of(const struct choosing *c, const struct rated *r)
 	return lag.valid ? lag.v : 0;
 }
 
-static bool
-has_backlog(const struct choosing *c, const struct rated *r)
-{
-	return !reach_is_applied(r->m->in) && (!is_streaming(c, r) ||
-	    applier_is_locked(r->before->in) || r->m->health.backlog.transactions > 0 ||
-	    DUR_S(lag_of(c, r)).us > c->s->w->policy->lag.us);
-}
-
 static dur_t
 relay_log_time(const struct choosing *c, const struct rated *r)
 {
 	return catch_up_time(c->s->w, r->m, backlog_count(r->m->in));
+}
+
+static bool
+has_backlog(const struct choosing *c, const struct rated *r)
+{
+	return !reach_is_applied(r->m->in) && (!is_streaming(c, r) ||
+	    applier_is_locked(r->before->in) ||
+	    (r->m->health.backlog.transactions > 0 &&
+		relay_log_time(c, r).us >= DUR_S(1).us) ||
+	    DUR_S(lag_of(c, r)).us > c->s->w->policy->lag.us);
 }
 
 static const char *
