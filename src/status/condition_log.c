@@ -137,6 +137,8 @@ is_unknown(const struct tracked_condition *t, const struct summary *s)
 	/* A condition of an earlier process may wait for its first check. */
 	if (!t->observed && s->checks_pending)
 		return true;
+	if (t->what == CONCERN_CERTIFICATE && t->present == NULL)
+		return s->lacks_node_report;
 	/* Replicas report no lag while they are disconnected from a source. */
 	return t->what == CONCERN_LAG && t->present == NULL &&
 	       s->changes_primary;

@@ -219,6 +219,7 @@ nodes_global_conditions(
 	struct summary s = { .alias = "" };
 
 	for (const struct node_report *r = node; r < node + nodes; r++) {
+		s.lacks_node_report |= r->facts == 0;
 		if (!r->connected)
 			add_global(&s, CONCERN_NODE_DOWN, r->name,
 			    arena_printf(a,

@@ -53,7 +53,7 @@ store(struct event_batch *batch)
 	buf_fini(&batch->rows);
 }
 
-static bool promoting;
+static bool promoting, node_is_down;
 static uint64_t failovers;
 static wall_t failover_began, daemon_started, primary_restarted;
 
@@ -75,6 +75,7 @@ pass_ticks(int ticks, struct merged_condition *c)
 			.holds = { writable, true, c != &stopped, true },
 			.accepts_commits = writable,
 			.changes_primary = promoting,
+			.lacks_node_report = node_is_down,
 			.outage = writable ? NULL : c,
 			.wait_code = leaderless ? WAIT_NO_LEADER : "",
 			.primary = { "a:3306", false, now, now } };
@@ -165,6 +166,29 @@ test_lag_in_failover(void)
 	pass(5, NULL);
 	is_int(count(EVENT_CONDITION_ENDED, "replication-lag"), 1,
 	    "it ends after the promotion");
+}
+
+static void
+test_certificate_of_stopped_node(void)
+{
+	struct event_batch batch = { 0 };
+
+	event_batch_add(&batch, (struct control_event){ .at = now,
+				    .kind = EVENT_CONDITION_BEGAN,
+				    .severity = SEVERITY_WARNING,
+				    .cluster = 1,
+				    .code = concern_name(CONCERN_CERTIFICATE),
+				    .server = "",
+				    .message = "expires" });
+	store(&batch);
+	node_is_down = true;
+	pass(20, NULL);
+	is_int(count(EVENT_CONDITION_ENDED, "certificate-expiry"), 0,
+	    "the warning for a certificate does not end while a node is down");
+	node_is_down = false;
+	pass(5, NULL);
+	is_int(count(EVENT_CONDITION_ENDED, "certificate-expiry"), 1,
+	    "it ends once all nodes have reported");
 }
 
 static void
@@ -353,6 +377,7 @@ main(void)
 	APPLY(create_cluster, .primary = { "a", 3306 }, .name = "a:3306");
 	test_conditions();
 	test_lag_in_failover();
+	test_certificate_of_stopped_node();
 	test_incidents();
 	test_failover_of_lost_leader();
 	test_outage_right_after_another();
