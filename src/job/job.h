@@ -83,6 +83,7 @@ struct job_input {
 	struct job_policy policy;
 	struct job_report report[JOB_REPORTS];
 	struct job_result result;
+	bool node_is_down; /* a raft node on the host of the job's server */
 	struct arena *arena;
 };
 

@@ -281,6 +281,17 @@ lags(const struct turn *t)
 	       history_lacks(has, history_executed(t->primary->in, t->a));
 }
 
+/*
+ * After a reboot, the next one could cost the raft group its majority. A node
+ * that stays down does not stop the job.
+ */
+static bool
+awaits_node(const struct turn *t)
+{
+	return t->in->node_is_down &&
+	       wall_sub(t->w->now, t->job->step_began).us < DUR_S(30).us;
+}
+
 void
 job_step_catch_up(struct turn *t)
 {
@@ -304,10 +315,13 @@ job_step_catch_up(struct turn *t)
 				history_parse(t->job->target, t->a)) ||
 			       lags(t)))) {
 		turn_wait(t, "Waiting for %s to catch up", t->name);
-	} else if (!job_is_rebuild(t->job)) {
-		finish_restart(t);
-	} else {
+	} else if (job_is_rebuild(t->job)) {
 		finish_rebuild(t);
+	} else if (awaits_node(t)) {
+		turn_wait(t, "Waiting for the orchestrator node on %s",
+		    t->job->server.host);
+	} else {
+		finish_restart(t);
 	}
 }
 

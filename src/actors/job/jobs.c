@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <utlist.h>
 
 #include "actors/consensus/consensus.h"
@@ -18,6 +19,7 @@
 #include "actors/job/jobs_hook.h"
 #include "actors/job/jobs_state.h"
 #include "actors/job/worker.h"
+#include "actors/node_reports.h"
 #include "actors/operation/moves.h"
 #include "actors/world_board.h"
 #include "base/mem.h"
@@ -190,6 +192,21 @@ open_world(struct view *v, struct ctx *ctx, const struct control *c,
 		    (struct key[]){ r->primary, job->server }, 2);
 }
 
+static bool
+is_node_down(struct ctx *ctx, const char *host, struct arena *a)
+{
+	struct node_reports nodes;
+	bool down = false;
+
+	node_reports_open(&nodes, ctx);
+	for (size_t i = 0; i < nodes.n; i++)
+		down |= !nodes.node[i].connected &&
+			strcasecmp(
+			    key_of_text(nodes.node[i].name, a).host, host) == 0;
+	node_reports_close(&nodes);
+	return down;
+}
+
 /* false: the job has ended, and there is nothing to close. */
 static bool
 view_open(struct view *v, struct ctx *ctx, struct run *run)
@@ -221,6 +238,7 @@ view_open(struct view *v, struct ctx *ctx, struct run *run)
 	v->in.result = run->result;
 	v->in.result.exclusive = run->exclusive;
 	v->in.policy = job_policy_of(ctx, v->board.config->config, &v->arena);
+	v->in.node_is_down = is_node_down(ctx, job->server.host, &v->arena);
 	for (unsigned i = 0; i < JOB_REPORTS; i++)
 		v->in.report[i].key = KEY_NONE;
 	return true;
