@@ -54,9 +54,11 @@ sub evacuate_primary {
 	return $site->check($other, "orchestrator-client end-evacuation --return-primaries\n");
 }
 
+# With the primary last there is one failover. setup allows only three an hour.
 sub reboot_each_host {
 	my ($site) = @_;
-	for my $host (@HOSTS) {
+	my $primary = $site->primary;
+	for my $host ((grep { $_ ne $primary } @HOSTS), $primary) {
 		$site->reboot($host);
 		$site->await_healthy("a reboot of $host") or return;
 	}
@@ -98,10 +100,9 @@ END
 subtest 'production.md and daily tasks' => sub {
 	my $site = ProductionSite->new('db4');
 	deploy($site) or return;
-	reboot_each_host($site) or return;
 	sends_two_messages($site, 'a rolling restart', sub { restart_with_reboots($site) });
 	sends_two_messages($site, 'an evacuation', sub { evacuate_primary($site) });
-	$_->($site) or return for \&add_replica, \&rebuild_replica, \&restore_through_follower;
+	$_->($site) or return for \&reboot_each_host, \&add_replica, \&rebuild_replica, \&restore_through_follower;
 	$site->has_all_rows(@HOSTS, 'db4');
 	$site->check($_, "journalctl -q -u orchestrator -g 'rejected' | wc -l\n", '0') for @HOSTS;
 	note($_->{Message}) for $site->messages;
