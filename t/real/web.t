@@ -102,7 +102,8 @@ is($browser->value('document.querySelectorAll(".card").length'), 1,
 $m->topology->start('a');
 $browser->open($d->url . "/web/cluster/$b");
 shows('.former', 'fenced, rejoinable', 'when it is back, it is fenced and compared');
-$browser->click('.former button');
+# The banners above the button still change, so its position can be outdated.
+$browser->value('document.querySelector(".former button").click()');
 $browser->until('document.querySelector("dialog .steps li")');
 $browser->click('dialog .primary');
 shows('dialog .note.good', 'replicates from', 'its button rejoins it');
