@@ -135,10 +135,11 @@ relay_log_time(const struct choosing *c, const struct rated *r)
 static bool
 has_backlog(const struct choosing *c, const struct rated *r)
 {
+	struct backlog_trend trend = r->m->health.backlog;
+
 	return !reach_is_applied(r->m->in) && (!is_streaming(c, r) ||
 	    applier_is_locked(r->before->in) ||
-	    (r->m->health.backlog.transactions > 0 &&
-		relay_log_time(c, r).us >= DUR_S(1).us) ||
+	    backlog_time(trend, trend.transactions).us >= DUR_S(1).us ||
 	    DUR_S(lag_of(c, r)).us > c->s->w->policy->lag.us);
 }
 
