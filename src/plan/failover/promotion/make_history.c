@@ -254,6 +254,37 @@ was_stopped_before_failure(const struct member *before)
 }
 
 /*
+ * An operator who accepts an asynchronous loss gives up the transactions that
+ * only the failed primary has, not those that a reachable former primary or
+ * lost replica still has.
+ */
+static enum err_code
+check_left_behind(const struct failover *f, const struct instance *best)
+{
+	struct making *m = f->m;
+	struct arena *a = &m->p->arena;
+	struct history had = history_logged(f->old->in, a);
+
+	for (size_t i = 0; i < m->w->n && !waives(m->r, WAIVE_LOSS); i++) {
+		const struct member *r = m->w->at[i];
+		struct history shared;
+
+		if (key_eq(r->in->key, f->old->in->key) ||
+		    !world_is_fresh(m->w, r) ||
+		    !record_is_left_behind(m->w->control, r->in->key))
+			continue;
+		shared = history_common(history_executed(r->in, a), had, a);
+		if (history_lacks(history_received(best, a), shared))
+			return err_set(m->err, ERR_INVALID,
+			    "%s has not rejoined, and has transactions of this cluster "
+			    "that %s lacks. Run orchestrator-client -c promote -i %s" OR_ACCEPT_LOSS,
+			    make_name(m, r->in->key), make_name(m, best->key),
+			    make_name(m, r->in->key));
+	}
+	return ERR_NONE;
+}
+
+/*
  * Asynchronous replication accepts the loss of the last moments. A replica that
  * had stopped receiving while the primary was in service lacks much more.
  */
@@ -268,9 +299,10 @@ failover_check_history(
 	struct history had = history_committed(f->old->in, a);
 	struct history_gap gap;
 
-	if ((waives(m->r, WAIVE_ASYNC_LOSS) && !promise_given(f)) ||
-	    m->w->policy->recover.may_lose)
+	if (m->w->policy->recover.may_lose)
 		return ERR_NONE;
+	if (waives(m->r, WAIVE_ASYNC_LOSS) && !promise_given(f))
+		return check_left_behind(f, best);
 	if (relay_log_is_stranded(best))
 		best = relay_log_discarded(best, a);
 	for (size_t i = 0; i < s->n; i++)
