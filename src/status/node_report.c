@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "plan/rules/preflight.h"
 
@@ -26,6 +27,18 @@ node_fact_find(
 			strcmp(r->fact[i].subject, subject) == 0))
 			return &r->fact[i];
 	return NULL;
+}
+
+bool
+node_runs_on(const struct node_report *r, const char *host)
+{
+	struct arena a = { 0 };
+	struct key address = key_of_text(r->name, &a);
+	bool named =
+	    !key_is_none(address) && strcasecmp(address.host, host) == 0;
+
+	arena_fini(&a);
+	return named || node_fact_find(r, NODE_HOST, host) != NULL;
 }
 
 /* A fault that this node has too is a condition of the server. */

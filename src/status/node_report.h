@@ -46,6 +46,9 @@ struct node_report {
 const struct node_fact *node_fact_find(
     const struct node_report *r, enum node_fact_kind kind, const char *subject);
 
+/* Whether the node reports that host name, or has it in its raft address. */
+bool node_runs_on(const struct node_report *r, const char *host);
+
 /* In these functions, node[0] is this node, and the others are its peers. */
 
 void nodes_add_conditions(struct forecast *f, const struct world *w,

@@ -286,18 +286,6 @@ is_prediction(const char *code)
 	return is_among(code, predictions, MEM_COUNT(predictions));
 }
 
-static bool
-is_node_in_planned_work(const struct control *c, const char *address)
-{
-	struct arena a = { 0 };
-	struct key node = key_of_text(address, &a);
-	bool planned =
-	    !key_is_none(node) && planned_work_covers_host(c, node.host);
-
-	arena_fini(&a);
-	return planned;
-}
-
 /* Whether it is a usual effect of planned work, a promotion or an incident. */
 static bool
 is_expected(const struct notification_case *c, uint64_t cluster,
@@ -309,7 +297,7 @@ is_expected(const struct notification_case *c, uint64_t cluster,
 	if (condition->planned)
 		return true;
 	if (condition->what == CONCERN_NODE_DOWN)
-		return is_node_in_planned_work(c->control, condition->server);
+		return planned_work_covers_node(c->control, condition->server);
 	if (is_prediction(concern_name(condition->what)) &&
 	    c->summary_of(c->arg, cluster)->changes_primary)
 		return true;

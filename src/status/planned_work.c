@@ -5,9 +5,9 @@
 #include "status/planned_work.h"
 
 #include <inttypes.h>
-#include <strings.h>
 
 #include "control/evacuation.h"
+#include "status/node_report.h"
 
 static bool
 is_running_restart(const struct control_job *job)
@@ -89,20 +89,21 @@ planned_work_covers(const struct control *c, struct key server)
 }
 
 bool
-planned_work_covers_host(const struct control *c, const char *host)
+planned_work_covers_node(const struct control *c, const char *address)
 {
+	const struct node_report node = { .name = address };
 	const struct control_evacuated *server;
 	const struct control_job *job;
 	struct control_iter it;
 
 	control_each(c, CONTROL_evacuated, &it);
 	while ((server = control_next(&it)) != NULL)
-		if (strcasecmp(server->key.host, host) == 0)
+		if (node_runs_on(&node, server->key.host))
 			return true;
 	control_each(c, CONTROL_job, &it);
 	while ((job = control_next(&it)) != NULL)
 		if (is_running_restart(job) && job->hold != HOLD_NONE &&
-		    strcasecmp(job->server.host, host) == 0)
+		    node_runs_on(&node, job->server.host))
 			return true;
 	return false;
 }

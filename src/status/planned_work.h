@@ -15,7 +15,7 @@ bool
 planned_work_explains(const struct status *s, const struct forecast_concern *c);
 /* Whether the server is evacuated, or is the present one of such a job. */
 bool planned_work_covers(const struct control *c, struct key server);
-/* Whether planned work may have stopped this host. */
-bool planned_work_covers_host(const struct control *c, const char *host);
+/* Whether planned work may have stopped the node with this raft address. */
+bool planned_work_covers_node(const struct control *c, const char *address);
 
 #endif

@@ -119,9 +119,7 @@ locate_node(
 		node.location = strcmp(center->subject, e->name) == 0
 				    ? LOCATION_INSIDE
 				    : LOCATION_OUTSIDE;
-	else if (e->scope == EVACUATE_HOST &&
-		 (node_fact_find(n, NODE_HOST, e->name) != NULL ||
-		     strcasecmp(host, e->name) == 0))
+	else if (e->scope == EVACUATE_HOST && node_runs_on(n, e->name))
 		node.location = LOCATION_INSIDE;
 	else if (e->scope == EVACUATE_HOST && has_remaining_server(c, host))
 		node.location = LOCATION_OUTSIDE;

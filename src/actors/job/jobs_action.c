@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sends the action that a job has decided on to the actor that performs it. */
+/*
+ * Sends the action that a job has decided on to the actor that performs it, and
+ * reads the answer.
+ */
 #include "config.h"
 
 #include <inttypes.h>
 
 #include "actors/consensus/consensus.h"
+#include "actors/discovery/directory.h"
 #include "actors/failure.h"
 #include "actors/job/jobs_state.h"
 #include "actors/operation/moves.h"
@@ -140,4 +144,57 @@ jobs_perform(struct jobs *self, struct ctx *ctx, const struct job_input *in,
 	case JOB_WAIT: job_command(&b, &d->job, act_wall(ctx), owner); break;
 	}
 	return control_send(ctx, &b);
+}
+
+/*
+ * The error of an operation, without the remark that all changes were rolled
+ * back. In the error of a job, that would seem to include its earlier steps.
+ */
+static const char *
+operation_error(const struct msg_move_ran *ran)
+{
+	struct pcur tracks = move_tracks(ran->tracks);
+	struct move_track first;
+
+	return move_track_next(&tracks, &first) && first.end == TRACK_FAILED &&
+		       first.undone
+		   ? first.why
+		   : ran->error;
+}
+
+void
+jobs_take_result(struct job_result *r, const struct msg *m)
+{
+	uint32_t code = ERR_BUSY;
+	const char *error = "orchestrator is busy";
+
+	if (m->type == MSG_control_ran) {
+		code = as_control_ran(m)->code;
+		error = as_control_ran(m)->error;
+	} else if (m->type == MSG_move_ran) {
+		code = as_move_ran(m)->code;
+		error = operation_error(as_move_ran(m));
+	} else if (m->type == MSG_worker_done) {
+		code = as_worker_done(m)->code;
+		error = as_worker_done(m)->error;
+	} else if (m->type == MSG_server_probed) {
+		code = as_server_probed(m)->code;
+		error = as_server_probed(m)->error;
+	} else if (m->type == MSG_server_forgotten) {
+		code = as_server_forgotten(m)->code;
+		error = as_server_forgotten(m)->error;
+	} else if (m->type == MSG_hooks_ran) {
+		code = as_hooks_ran(m)->code;
+		error = as_hooks_ran(m)->error;
+		r->exit_status = as_hooks_ran(m)->exit_status;
+	} else if (m->type == MSG_recover_ran) {
+		const struct msg_recover_ran *ran = as_recover_ran(m);
+
+		code = ran->code;
+		error = ran->error;
+		r->attempted = ran->uid != NULL && ran->uid[0] != '\0';
+	}
+	if (code != ERR_NONE)
+		err_set(&r->err, (enum err_code)code, "%s",
+		    error != NULL ? error : "unknown error");
 }

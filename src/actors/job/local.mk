@@ -9,9 +9,15 @@ src_actors_libactors_a_SOURCES += \
 	%D%/jobs_access.c \
 	%D%/jobs_access.h \
 	%D%/jobs_action.c \
+	%D%/jobs_cycle.c \
 	%D%/jobs_hook.c \
 	%D%/jobs_hook.h \
 	%D%/jobs_policy.c \
+	%D%/jobs_progress.c \
+	%D%/jobs_request.c \
+	%D%/jobs_run.c \
+	%D%/jobs_run.h \
+	%D%/jobs_running_hook.c \
 	%D%/jobs_watch.c \
 	%D%/worker.c \
 	%D%/worker.h \
