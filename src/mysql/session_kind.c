@@ -101,6 +101,22 @@ is_applier(const struct rows *row)
 	       works_without_statement(row) || has_coordinator(row);
 }
 
+/* MySQL marks an I/O thread only by its state. */
+static bool
+is_receiver(const struct rows *row)
+{
+	static const char *const states[] = { "Connecting to ",
+		"Checking source ", "Checking master ", "Registering ",
+		"Requesting binlog dump", "Waiting for source to send ",
+		"Waiting for master to send ", "Queueing ",
+		"Reconnecting after ", "Waiting to reconnect " };
+
+	for (size_t i = 0; i < MEM_COUNT(states); i++)
+		if (starts_with(row, "State", states[i]))
+			return is(row, "User", "system user");
+	return is(row, "Command", "Slave_IO");
+}
+
 /* ---- clones ---- */
 
 /* While it copies, the recipient keeps the state of its last inner statement.
@@ -142,6 +158,8 @@ session_kind_of(const struct rows *row, const char *own_user)
 		return KIND_INTERNAL;
 	if (starts_with(row, "Command", "Binlog Dump"))
 		return KIND_BINLOG_READER;
+	if (is_receiver(row))
+		return KIND_RECEIVER;
 	if (is_applier(row))
 		return KIND_APPLIER;
 	if (is(row, "Command", "clone") || is_copying(row))

@@ -14,7 +14,8 @@
 enum session_kind {
 	KIND_CLIENT,	    /* also a running scheduled event */
 	KIND_OURS,	    /* a client with the user name "own_user" */
-	KIND_APPLIER,	    /* a SQL thread, its workers, or an I/O thread */
+	KIND_APPLIER,	    /* a SQL thread, or one of its workers */
+	KIND_RECEIVER,	    /* an I/O thread */
 	KIND_BINLOG_READER, /* a replica, or mysqlbinlog */
 	KIND_CLONE,	    /* of the recipient or the donor */
 	KIND_INTERNAL,	    /* a daemon thread, or an incomplete login */

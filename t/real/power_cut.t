@@ -167,7 +167,7 @@ sub is_relaxed { my ($c, $name) = @_; return $c->topology->sql($name, 'SELECT @@
 
 # Cuts the power of a, and returns the first replica that the failover relaxes.
 sub begin_catch_up {
-	my ($c, $flavour) = @_;
+	my ($c, $flavour, $before_cut) = @_;
 	my $t = $c->topology;
 	# It takes time only on a replica. MariaDB applies four at once.
 	my $slow = sprintf 'INSERT INTO trial.written VALUES (-%%d, IF(@@global.server_id = %d, 0, SLEEP(%f)))',
@@ -181,6 +181,7 @@ sub begin_catch_up {
 	stop_appliers($c);
 	$t->sql('a', join '; ', 'SET binlog_format = STATEMENT', map { sprintf $slow, $_ } 1 .. 500);
 	$c->await_rows;
+	$before_cut->() if $before_cut;
 	$t->sql($_, $t->words($_)->{start} . ' SQL_THREAD') for qw(b c);
 	$c->power_off('a');
 	return Topology::wait_for('a relaxed replica', sub { first { is_relaxed($c, $_) } qw(b c) });
@@ -208,16 +209,27 @@ sub run_last_resort {
 	return note("$command: ", $c->daemon->client(split(q{ }, $command), '--yes'));
 }
 
+# A former primary has diverged if it had logged a commit that no replica received.
+sub await_comparison {
+	my ($c) = @_;
+	return Topology::wait_for('a to be the primary, a replica, or diverged',
+	    sub { $c->primary eq 'a' || $c->topology->is_replicating('a') || $c->condition('diverged') });
+}
+
 sub rebuild_as_advised {
 	my ($c) = @_;
 	my $t = $c->topology;
 	Topology::wait_for('a writable server', sub { grep { !$t->sql($_, 'SELECT @@read_only') } qw(a b c) });
 	$c->supervise;
 	$c->daemon->settle;
-	my @servers = $c->daemon->client('status') =~ /Replace its data: orchestrator-client rebuild (\S+)/g;
+	await_comparison($c);
+	my $status = $c->daemon->client('status');
+	my $diverged = $status =~ /\[diverged\]/ ? 1 : 0;
+	my @servers = $status =~ /Replace its data: orchestrator-client rebuild (\S+)/g;
 	ok(scalar @servers, "the status advises a rebuild of @servers");
-	run_last_resort($c) if @servers == 2;    # no replica is left to acknowledge commits
+	run_last_resort($c) if @servers + $diverged == 2;    # no replica is left to acknowledge commits
 	$c->await_rows;
+	Topology::wait_for('AutoRebuild', sub { grep { $_->{State} eq 'succeeded' } @{ $c->api('jobs') } }) if $diverged;
 	for my $server (@servers) {
 		my $job = $c->await($c->request('rebuild/' . $server =~ tr{:}{/}r));
 		is($job->{State}, 'succeeded', "the rebuild of $server succeeds") or diag($job->{Summary});
@@ -225,14 +237,27 @@ sub rebuild_as_advised {
 	return;
 }
 
-sub candidate_during_catch_up {
-	my ($c, $flavour) = @_;
-	my $relaxed = begin_catch_up($c, $flavour);
+sub lose_candidate {
+	my ($c, $relaxed) = @_;
 	$c->power_off($relaxed);
 	$c->power_on($relaxed);
 	is_refused_or_complete($c);
 	$c->power_on('a');
 	return rebuild_as_advised($c);
+}
+
+sub candidate_during_catch_up {
+	my ($c, $flavour) = @_;
+	return lose_candidate($c, begin_catch_up($c, $flavour));
+}
+
+# No other replica can replace c, which returns with an I/O thread that keeps connecting.
+sub only_candidate_during_catch_up {
+	my ($c, $flavour) = @_;
+	begin_catch_up($c, $flavour, sub { $net->cut('b', from => 'a'); $c->await_rows });
+	Topology::wait_for('c to be relaxed', sub { is_relaxed($c, 'c') });
+	$net->mend('b');
+	return lose_candidate($c, 'c');
 }
 
 # MariaDB with sync_relay_log=1 relaxes both replicas.
@@ -277,6 +302,7 @@ my @SCENARIOS = (
 	'site-without-primary-after-set-global' => \&site_without_primary_after_set_global,
 	'replica-after-failover' => \&replica_after_failover,
 	'candidate-during-catch-up' => \&candidate_during_catch_up,
+	'only-candidate-during-catch-up' => \&only_candidate_during_catch_up,
 	'site-during-catch-up' => \&site_during_catch_up,
 	'site-during-catch-up-without-primary' => \&site_during_catch_up_without_primary,
 );

@@ -29,6 +29,8 @@ static const struct {
 	{ "a purge thread", { "7", "system user", "", "Daemon", "InnoDB purge worker" }, KIND_INTERNAL, false },
 	{ "a replica", { "8", "repl", "db2:4000", "Binlog Dump GTID", "" }, KIND_BINLOG_READER, false },
 	{ "a default applier", { "9", "system user", "", "Query", MDL, "ALTER TABLE t FORCE" }, KIND_APPLIER, false },
+	{ "an I/O thread of MariaDB", { "11", "system user", "", "Slave_IO", "Connecting to master" }, KIND_RECEIVER, false },
+	{ "an I/O thread of MySQL", { "12", "system user", "connecting host", "Connect", "Connecting to source" }, KIND_RECEIVER, false },
 	{ "an applier in a trigger", { "10", "root", "", "Slave_SQL", "Updating", "UPDATE t SET n = 1" }, KIND_APPLIER, false },
 	{ "a coordinator with an account",
 	    { "100", "ap", "localhost", "Query", "Replica has read all relay log; waiting for more updates" }, KIND_APPLIER, false },
