@@ -545,12 +545,12 @@ report(
 
 	if (old != NULL && strcmp(old, state) == 0)
 		return;
-	text =
-	    pass_log(p, LOG_NOTICE, "%s %s is reachable and read-only; %s%s%s",
-		former ? "Former primary" : "Lost replica", s->name, state,
-		rejoinable ? ": orchestrator-client -c rejoin -i " : "",
-		rejoinable ? s->name : "")
-		->text;
+	text = pass_log(p, LOG_NOTICE, "%s %s is %s; %s%s%s",
+	    former ? "Former primary" : "Lost replica", s->name,
+	    s->seen ? "reachable and read-only" : "unreachable", state,
+	    rejoinable ? ": orchestrator-client -c rejoin -i " : "",
+	    rejoinable ? s->name : "")
+		   ->text;
 	PASS_COMMAND(p, put_tag, .key = s->key, .name = tag, .value = state);
 	remove_tag(p, s, former ? CONTROL_LOST_REPLICA : CONTROL_OLD_PRIMARY);
 	if (recovery != NULL)
