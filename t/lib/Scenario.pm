@@ -36,10 +36,19 @@ sub run {
 			Test::More::subtest("$flavour: $name", sub {
 				Test::More::plan(skip_all => $skip) if $skip;
 				eval { $test->($self); 1 } or Test::More::fail($@);
-			}) or Test::More::diag($self->{d} ? $self->named($self->{d}->log) : ());
+			}) or $self->show_logs;
 		}
 	}
 	return Test::More::done_testing();
+}
+
+# The log of the daemon, and the end of the log of each server that does not run.
+sub show_logs {
+	my ($self) = @_;
+	Test::More::diag($self->named($self->{d}->log)) if $self->{d};
+	Test::More::diag("$_:\n", Topology::tail($self->{t}->node($_)->{log}, 60))
+	    for grep { !$self->{t}->pid($_) } @SERVERS;
+	return;
 }
 
 sub new {

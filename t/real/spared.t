@@ -34,29 +34,31 @@ sub applier_with_account {
 }
 
 # The DROP TABLE of the clone waits for a reader, which holds it in that phase until the fence.
+# The donor is then suspended, so that the clone cannot end before the report.
 # The errant row makes the daemon compare and fence the server again.
 sub manual_clone {
 	my ($s) = @_;
 	my $t = $s->topology;
 	$s->begin(UseSuperReadOnly => \1);
 	$s->sql($_, q{SET GLOBAL read_only = 0; SET sql_log_bin = 0; INSTALL PLUGIN clone SONAME 'mysql_clone.so';}
-	    . 'SET GLOBAL read_only = ' . ($_ eq 'a' ? 0 : 1)) for qw(a b);
+	    . 'SET GLOBAL read_only = ' . ($_ eq 'a' ? 0 : 1)) for qw(a c);
 	$s->fail_over;
 	$s->start('a');
 	$s->await_fenced('a');
 	$s->settle;
 
 	kill 'STOP', $s->daemon->pid;
-	$s->set('a', super_read_only => 0, clone_max_concurrency => 1, clone_max_data_bandwidth => 15,
-	    clone_valid_donor_list => q{'} . $s->addr('b') . q{'});
+	$s->set('a', super_read_only => 0, clone_valid_donor_list => q{'} . $s->addr('c') . q{'});
 	$s->sql('a', q{INSERT INTO shop.orders VALUES (-1, 'errant')});
 	$s->session('a', 'BEGIN; SELECT * FROM shop.orders');
 	my $clone = $s->background('a', sprintf q{CLONE INSTANCE FROM %s@'127.0.0.1':%d IDENTIFIED BY '%s'},
-	    $Topology::ADMIN, $t->port('b'), $Topology::PASSWORD);
+	    $Topology::ADMIN, $t->port('c'), $Topology::PASSWORD);
 	$s->soon('the clone erases the data', sub { grep { ($_->[6] // q{}) =~ /metadata lock/ } $s->sql('a', 'SHOW PROCESSLIST') });
+	kill 'STOP', $t->pid('c');
 	kill 'CONT', $s->daemon->pid;
 
 	$s->soon('the daemon reports the clone', sub { $s->daemon->log =~ /appears to run CLONE INSTANCE/ });
+	kill 'CONT', $t->pid('c');
 	like(join(q{}, readline $clone), qr/Restart server failed|Lost connection/, 'the fence has disconnected the reader, and the clone ends');
 	close $clone;
 	Topology::wait_for('the shutdown', sub { !$t->pid('a') });
