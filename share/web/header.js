@@ -5,6 +5,7 @@ import {details, maybe} from "./base/api.js";
 import {el, plural, show} from "./base/dom.js";
 import * as live from "./base/live.js";
 import {noteObserveOnly, observationBanner} from "./base/observation.js";
+import {pressEnded} from "./base/press.js";
 import {choose, onChoice, session, setting} from "./base/settings.js";
 import {health} from "./overview/nodes.js";
 import {signInButton} from "./pages/tokens.js";
@@ -81,6 +82,7 @@ export function markMenu(word) {
 async function showMessages() {
 	const recoveries =
 		await details(["check-global-recoveries"]).catch(() => "");
+	await pressEnded();
 	show(messages, observationBanner,
 		recoveries === "disabled" &&
 			el("div", { class: "note bad" },
@@ -93,6 +95,7 @@ async function showMessages() {
 
 async function countOperations() {
 	const list = await maybe(["operations"]).catch(() => null);
+	await pressEnded();
 	const link =
 		[...menu.children].find((a) => a.getAttribute("href") === "operations");
 	link.textContent = list?.length > 0 ?
@@ -103,6 +106,7 @@ async function countOperations() {
 // ObserveOnly changes only with a restart, which the news "all" follows.
 async function checkObserveOnly() {
 	const state = await health().catch(() => null);
+	await pressEnded();
 	if (state !== null)
 		noteObserveOnly("node", state.Details.ObserveOnly);
 }

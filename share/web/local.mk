@@ -9,6 +9,7 @@ WEB_MODULES = \
 	share/web/base/live.js \
 	share/web/base/names.js \
 	share/web/base/observation.js \
+	share/web/base/press.js \
 	share/web/base/parts.js \
 	share/web/base/settings.js \
 	share/web/base/time.js \

@@ -5,6 +5,7 @@ import {setShownCluster} from "./base/access.js";
 import {maybe} from "./base/api.js";
 import {el, show} from "./base/dom.js";
 import * as live from "./base/live.js";
+import {pressEnded} from "./base/press.js";
 import {span} from "./base/time.js";
 import {header, markMenu, messages, whoIsHere} from "./header.js";
 import {find} from "./routes.js";
@@ -14,7 +15,6 @@ const CALM_MS = 700;	 // news that come together are one
 const URGENT_MS = 100;	 // the same, for a failure or a recovery
 const PAUSE_MAX_MS = 1000;
 const PULSE_MS = 700;
-const PRESS_MAX_MS = 1000;
 const OUTDATED_MS = 1700;  // a change that is not shown by then is announced
 const root = new URL(".", document.baseURI);  // ".../web/"
 const main = el("main", { id: "main", tabindex: -1 });
@@ -22,15 +22,6 @@ const lost = el("div", { class: "lost", role: "alert", hidden: true });
 // { page, args, heading, box, data, timer, busy, late, took, due, changedAt, loadingFor }
 // changedAt: the first change that no load covers; loadingFor: that of the load.
 let shown = null;
-let pressEnded = Promise.resolve();
-
-// A button that is replaced or moved while it is pressed loses its click.
-function onPress() {
-	pressEnded = new Promise((end) => {
-		setTimeout(end, PRESS_MAX_MS);
-		addEventListener("pointerup", () => setTimeout(end), { once: true, capture: true });
-	});
-}
 
 function fail(error) {
 	if (shown.data === undefined)
@@ -53,7 +44,7 @@ async function refresh() {
 	const began = performance.now();
 	try {
 		const data = await now.page.load(now.args);
-		await pressEnded;
+		await pressEnded();
 		if (now !== shown)
 			return;
 		now.page.draw(now.box, data, now.args, refresh);
@@ -202,7 +193,6 @@ function tellLost() {
 }
 
 document.body.replaceChildren(header(), lost, messages, main);
-addEventListener("pointerdown", onPress, { capture: true });
 document.addEventListener("click", onClick);
 document.addEventListener("submit", onSubmit);
 document.addEventListener("keydown", onKey);

@@ -37,16 +37,28 @@ shows('document.querySelector("dialog .buttons input").getBoundingClientRect().b
     'and its confirmation is in view, beside the button');
 $browser->click('dialog .buttons button');
 
-$d->client('disable-global-recoveries');
-shows(text('.condition button') . ' === "Enable recoveries\u2026"', 'a problem has a button');
-my @button = $browser->place('.condition button');
-$browser->value('window.pressed = document.querySelector(".condition button"); window.wait = setTimeout; '
-    . 'window.setTimeout = (f, ms) => ms === 1000 && /native/.test(f) ? 0 : wait(f, ms); 0');    # the press does not time out
-$browser->mouse('mousePressed', @button);
-$browser->value('window.setTimeout = wait; 0');
-$fleet->send('fault', $fleet->address(6), 'gone');
-$browser->until('document.body.matches(".stale") || !pressed.isConnected');
-$browser->mouse('mouseReleased', @button);
+# Presses the button of the disabled recoveries, and releases it after the page has noticed the change.
+sub click_during {
+	my ($change) = @_;
+	$d->client('disable-global-recoveries');
+	shows(text('.condition button') . ' === "Enable recoveries\u2026" && ' . text('.messages') . '.includes("disabled globally")',
+	    'a problem has a button');
+	my @button = $browser->place('.condition button');
+	$browser->value('window.wait = setTimeout; '
+	    . 'window.setTimeout = (f, ms) => ms === 1000 && /native/.test(f) ? 0 : wait(f, ms); 0');    # the press does not time out
+	$browser->mouse('mousePressed', @button);
+	$browser->value('window.setTimeout = wait; window.pressed = document.querySelector(".condition button"); 0');
+	$change->();
+	$browser->until('document.body.matches(".stale") || !pressed.isConnected');
+	return $browser->mouse('mouseReleased', @button);
+}
+
+click_during(sub { $d->client('enable-global-recoveries') });
+shows('document.querySelector("dialog[open]")', 'its click is not lost when the banner above the page ends meanwhile');
+$browser->click('dialog .buttons button:not(.primary)');
+shows('!document.querySelector(".condition, dialog, .messages .bad")', 'the page is updated after the release');
+
+click_during(sub { $fleet->send('fault', $fleet->address(6), 'gone') });
 shows('document.querySelector("dialog[open]")', 'its click is not lost when the status changes meanwhile');
 $fleet->send('heal', 'all');
 $browser->click('dialog .primary');
