@@ -42,7 +42,19 @@ stop_sockets() {
 	done
 }
 
-stop_server() { stop_sockets && systemctl stop "$(service_name)"; } # port
+# On a host with several servers, the service may be that of another port.
+check_service() { # port
+	local group pid
+	group=$(systemctl show --property=ControlGroup --value "$(service_name).service" 2>/dev/null) || return 0
+	pid=$(ss -Hltnp "sport = :$1" 2>/dev/null | sed -nE 's/.*"(mariadbd|mysqld)",pid=([0-9]+).*/\2/p' | head -n 1)
+	[ -n "$pid" ] || return 0
+	[ -n "$group" ] && grep -qF -- "$group" "/proc/$pid/cgroup" && return
+	echo "The server on port $1 of $HOSTNAME does not belong to $(service_name).service." \
+	    "Define stop_server and start_server; see \"Adapting a shipped hook\" in hooks.md" >&2
+	return 1
+}
+
+stop_server() { check_service "$1" && stop_sockets && systemctl stop "$(service_name)"; } # port
 
 # systemd refuses to start a socket unit whose service is running.
 start_server() { # port

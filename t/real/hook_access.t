@@ -99,8 +99,9 @@ subtest 'a failed upgrade' => sub {
 	await_healthy();
 };
 
+# The package restarts the server. That must not be taken for the reboot.
 subtest 'an upgrade with a reboot' => sub {
-	$hosts->check($_, q{echo 'systemctl is-active mariadb.socket || echo upgraded >> /etc/upgrades' > /run/orchestrator-upgrade}) for @SERVERS;
+	$hosts->check($_, q{echo 'systemctl is-active mariadb.socket || echo upgraded >> /etc/upgrades; systemctl restart mariadb' > /run/orchestrator-upgrade}) for @SERVERS;
 	$hosts->follow('restart.md', 'Update the kernel');
 	$hosts->check($_, 'cat /etc/upgrades "$HOSTS_DIR/$HOSTNAME-reboot.log" | xargs', 'upgraded rebooted') for @SERVERS;
 	await_healthy();

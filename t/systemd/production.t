@@ -84,6 +84,19 @@ sub rebuild_replica {
 	return $site->check('orc1', "orchestrator-client rebuild $replica\n") && $site->await_healthy('a rebuild');
 }
 
+# A process with the name of the server stands for a second instance in a service of its own.
+sub refuse_second_instance {
+	my ($site) = @_;
+	return $site->check('db4', <<'END', "...port 3307 of db4 does not belong to mariadb.service...\nactive");
+cp /usr/bin/perl /usr/local/bin/mariadbd
+systemd-run --quiet --unit=second /usr/local/bin/mariadbd -MIO::Socket -e 'my $s = IO::Socket::INET->new(LocalAddr => "127.0.0.1:3307", Listen => 1); sleep'
+until ss -Hltn 'sport = :3307' | grep -q .; do sleep 0.1; done
+bash -c '. /etc/orchestrator-hooks/common.sh; stop_server 3307' 2>&1 || systemctl is-active mariadb
+systemctl stop second
+rm /usr/local/bin/mariadbd
+END
+}
+
 sub restore_through_follower {
 	my ($site) = @_;
 	my $leader = $site->leader;
@@ -102,7 +115,8 @@ subtest 'production.md and daily tasks' => sub {
 	deploy($site) or return;
 	sends_two_messages($site, 'a rolling restart', sub { restart_with_reboots($site) });
 	sends_two_messages($site, 'an evacuation', sub { evacuate_primary($site) });
-	$_->($site) or return for \&reboot_each_host, \&add_replica, \&rebuild_replica, \&restore_through_follower;
+	$_->($site) or return for \&reboot_each_host, \&add_replica, \&rebuild_replica, \&refuse_second_instance,
+	    \&restore_through_follower;
 	$site->has_all_rows(@HOSTS, 'db4');
 	$site->check($_, "journalctl -q -u orchestrator -g 'rejected' | wc -l\n", '0') for @HOSTS;
 	note($_->{Message}) for $site->messages;
