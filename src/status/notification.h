@@ -35,7 +35,7 @@ struct notification_case {
 	wall_t now;
 	/*
 	 * The present summary, or NULL; for cluster 0, the global conditions.
-	 * It must last until the next call.
+	 * It must stay the same until a call for another cluster.
 	 */
 	const struct summary *(*summary_of)(void *arg, uint64_t cluster);
 	/* Whether Clusters selects the cluster. NULL: the key is not set. */

@@ -68,7 +68,8 @@ struct notifier {
 struct selection {
 	struct ctx *ctx;
 	const struct cluster_filter *filter;
-	const struct report *report; /* the last one asked for; a reference */
+	uint64_t cluster;	     /* the last one asked for */
+	const struct report *report; /* of that cluster; a reference */
 	struct summary global;
 };
 
@@ -182,8 +183,11 @@ summary_of(void *arg, uint64_t cluster)
 
 	if (cluster == 0)
 		return &s->global;
-	shared_unref(s->report);
-	s->report = report_ref(s->ctx, cluster);
+	if (cluster != s->cluster) {
+		shared_unref(s->report);
+		s->report = report_ref(s->ctx, cluster);
+		s->cluster = cluster;
+	}
 	return s->report != NULL ? &s->report->summary : NULL;
 }
 
