@@ -301,10 +301,10 @@ failover_check_history(
 
 	if (m->w->policy->recover.may_lose)
 		return ERR_NONE;
-	if (waives(m->r, WAIVE_ASYNC_LOSS) && !promise_given(f))
-		return check_left_behind(f, best);
 	if (relay_log_is_stranded(best))
 		best = relay_log_discarded(best, a);
+	if (waives(m->r, WAIVE_ASYNC_LOSS) && !promise_given(f))
+		return check_left_behind(f, best);
 	for (size_t i = 0; i < s->n; i++)
 		if (s->barred[i] == NULL && s->replica[i] != h->stuck &&
 		    was_receiving(f, s->replica[i]) &&
