@@ -100,13 +100,18 @@ has_failed_over(
 	       wall_sub(now, s->failover_began).us < FAILOVER_IS_RECENT.us;
 }
 
-/* A lost orchestrator node says nothing about the replicas. */
+/*
+ * A lost orchestrator node says nothing about the replicas. Planned work has a
+ * server out of service, and hides the warnings about it.
+ */
 static bool
 is_redundant(const struct summary *s)
 {
 	for (size_t i = 0; i < s->conditions; i++) {
 		const struct merged_condition *c = &s->condition[i];
 
+		if (c->what == CONCERN_PLANNED_WORK)
+			return false;
 		if (concern_row(c->what)->dimension == DIMENSION_REDUNDANT &&
 		    c->severity >= SEVERITY_WARNING && !condition_is_global(c))
 			return false;

@@ -206,6 +206,12 @@ test_incidents(void)
 	    "an outage that returns at once is one incident");
 	is_int(count(EVENT_REDUNDANT, ""), 0,
 	    "redundancy has not returned with a stopped replica");
+	pass(1, &(struct merged_condition){ .what = CONCERN_PLANNED_WORK,
+		    .severity = SEVERITY_NOTICE,
+		    .server = "",
+		    .message = "Planned work",
+		    .advice = "" });
+	is_int(count(EVENT_REDUNDANT, ""), 0, "nor during planned work");
 	pass(1, NULL);
 	is_int(count(EVENT_REDUNDANT, ""), 1, "but afterwards");
 	pass(4, &read_only);
