@@ -225,6 +225,9 @@ struct plan {
 	 * lower bound. */
 	const char *loss;
 	const char *loss_why;
+	/* MariaDB: the GTID position of the relay logs that the failover gives up;
+	 * or NULL. No later probe shows it. */
+	const char *discarded;
 	/* Index of the step that clears read_only. Once it succeeds, or its outcome
 	 * is unknown, the trunk is not rolled back.  PLAN_NOBODY: none. */
 	unsigned no_return;

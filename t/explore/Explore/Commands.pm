@@ -63,7 +63,9 @@ sub templates {
 # What the operator intends, as far as the oracle has to know it before the statements.
 sub announce {
 	my ($c, $operation, $name) = @_;
-	$c->notify(on_request => 'lossy') if $operation =~ /^force-/;
+	# For the present primary, set-cluster-primary only accepts its data; see doc/cluster-state.md.
+	$c->notify(on_request => 'lossy')
+	    if $operation =~ /^force-/ || $operation eq 'set-cluster-primary' && $name eq $c->production;
 	$c->notify(on_request => 'planned')
 	    if $operation =~ /^(?:graceful-|promote|recover|make-master|set-cluster-primary|set-writeable)/
 	    || $operation eq 'set-read-only' && $name eq $c->production;

@@ -74,6 +74,9 @@ by_gtid(const struct losing *l)
 	for (size_t i = 0; i < l->n; i++)
 		had = history_union(had, history_of_origin(
 		    history_received(l->replica[i]->in, a), old, a), a);
+	if (l->m->p->discarded != NULL)
+		had = history_union(had, history_of_origin(
+		    history_parse_position(l->m->p->discarded, a), old, a), a);
 	/* An operator may have detached a replica since the failure. */
 	for (size_t i = 0; i < l->m->w->n; i++) {
 		const struct instance *in = l->m->w->at[i]->in;

@@ -79,6 +79,18 @@ promise_check_commits(const struct failover *f, const struct succession *s)
 	return code != ERR_NONE ? code : check_received(f, s);
 }
 
+static void
+note_discarded(struct plan *p, const struct instance *in)
+{
+	struct arena *a = &p->arena;
+	struct history all = history_parse_position(in->mariadb_io_pos, a);
+
+	if (p->discarded != NULL)
+		all = history_union(
+		    all, history_parse_position(p->discarded, a), a);
+	p->discarded = history_text(all, a);
+}
+
 enum err_code
 promise_check_stranded(
     const struct failover *f, const struct succession *s, const struct heirs *h)
@@ -107,6 +119,7 @@ promise_check_stranded(
 		    "Transactions up to %.100s are lost: "
 		    "they are only in the relay log of %s, whose replication threads are stopped",
 		    in->mariadb_io_pos, name);
+		note_discarded(m->p, in);
 	}
 	return ERR_NONE;
 }
