@@ -65,13 +65,14 @@ sub changes_between_polls {
 }
 
 sub filter {
-	my ($s, $table) = @_;
-	$s->sql('b', $s->is_mysql
+	my ($s, $table, $name) = @_;
+	$name //= 'b';
+	$s->sql($name, $s->is_mysql
 	    ? 'STOP REPLICA; CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE = '
 		. "($table); START REPLICA"
 	    : "STOP SLAVE; SET GLOBAL replicate_ignore_table = '$table'; START SLAVE");
-	$s->topology->wait_replicating('b');
-	$s->api('refresh/{b}');
+	$s->topology->wait_replicating($name);
+	$s->api("refresh/{$name}");
 	$s->soon('the change of filters is seen', sub {
 		!$table == !grep { $_->{Why} eq 'has replication filters' } @{ $s->verdict->{Concerns} };
 	});
@@ -190,6 +191,19 @@ sub filters {
 	filter($s, '');
 	c_is_promoted($s, 'replication-filters');
 	return is($s->rows('c'), $rows, 'the new primary has every row');
+}
+
+sub filters_beside_former_primary {
+	my ($s) = @_;
+	$s->begin(semi_sync => 1, RecoveryPeriodBlockSeconds => 0);
+	filter($s, 'shop.local', 'c');
+	$s->fail_over;
+	$s->start('a');
+	$s->await_fenced('a');
+	$s->topology->kill('b');
+	$s->soon('the failover is refused', sub { $s->daemon->log =~ /Recovery failed: .* has replication filters/ });
+	is($s->writable, q{}, 'the filtered replica is not promoted');
+	return $s->topology->stop('c');    # that ends the filter
 }
 
 sub shared_filters {
@@ -375,6 +389,7 @@ Scenario->run(
 	'mysql: offline_mode' => \&offline_mode,
 	'changes between polls' => \&changes_between_polls,
 	'replication filters' => \&filters,
+	'replication filters beside a former primary' => \&filters_beside_former_primary,
 	'mariadb: filters that the primary has too' => \&shared_filters,
 	'mariadb: a name that does not resolve' => \&unresolvable_name,
 	'mariadb: a replica that has reset its binary logs' => \&reset_binary_logs,

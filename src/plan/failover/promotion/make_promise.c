@@ -10,6 +10,7 @@
 #include "plan/failover/promotion/make_failover.h"
 #include "plan/rules/durability.h"
 #include "plan/rules/import.h"
+#include "plan/rules/preflight.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/relay_log.h"
 #include "control/ack_set.h"
@@ -710,13 +711,26 @@ promise_check(const struct failover *f, const struct succession *s)
 	return code == ERR_NONE ? check_past(f, s) : code;
 }
 
+/* Whether a reachable server that has yet to rejoin may lack the filters of t. */
+static bool
+has_unfiltered_left_behind(const struct world *w, const struct member *t)
+{
+	for (size_t i = 0; t->in->has_filters && i < w->n; i++)
+		if (world_is_fresh(w, w->at[i]) && !w->at[i]->in->has_filters &&
+		    record_is_left_behind(w->control, w->at[i]->in->key) &&
+		    preflight_compare_filters(w, t, w->at[i]) != FILTERS_SAME)
+			return true;
+	return false;
+}
+
 /* A filtered replica acknowledges transactions that it then skips. */
 static enum err_code
 check_unfiltered(const struct failover *f, const struct heirs *h)
 {
 	struct making *m = f->m;
 
-	if (!promise_given(f) || !durability_is_partial(m->w, h->chosen->in))
+	if (!promise_given(f) || (!durability_is_partial(m->w, h->chosen->in) &&
+		!has_unfiltered_left_behind(m->w, h->chosen)))
 		return ERR_NONE;
 	return err_set(m->err, ERR_INVALID, "%s has replication filters and may "
 	    "lack acknowledged transactions, and no replica without filters can be "
