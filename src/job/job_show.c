@@ -9,6 +9,7 @@
 
 #include "job/extra.h"
 #include "job/job_turn.h"
+#include "plan/sql.h"
 
 #define MEBIBYTE 1048576.0
 
@@ -322,6 +323,20 @@ struct outline {
 	size_t n;
 };
 
+/* A MariaDB range also spans sequence numbers that other servers have used. */
+static const char *
+extra_detail(const struct turn *t)
+{
+	const char *gtids = t->job->extra;
+
+	if (gtids[0] == '\0')
+		return "there are none now";
+	if (t->server != NULL && sql_is_mariadb(t->server->in))
+		return arena_printf(
+		    t->a, "they are among the GTIDs %.500s", gtids);
+	return arena_printf(t->a, "%.500s", gtids);
+}
+
 static const char *
 detail_of(const struct turn *t, const struct job_step *s)
 {
@@ -332,9 +347,7 @@ detail_of(const struct turn *t, const struct job_step *s)
 	    job->force)
 		return "none are saved because of force";
 	if (s->run == job_step_save)
-		return job->extra[0] != '\0'
-			   ? arena_printf(t->a, "%.500s", job->extra)
-			   : "there are none now";
+		return extra_detail(t);
 	if (s->run == job_step_copy)
 		return arena_printf(t->a, "from %s, by %s", job->other,
 		    job->by_hook ? "RebuildProcesses" : "CLONE");

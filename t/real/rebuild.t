@@ -42,8 +42,9 @@ sub test_errant_replica {
 		    . 'INSERT INTO trial.written VALUES (103, 0)');
 		push @errant, 103;
 	}
-	like($j->daemon->client('-c', 'rebuild', '-i', $t->addr('c'), '--dry-run'),
-	    qr/Replace all data.*from \Q${\ $t->addr('b') }\E/, 'the dry run names a replica as the donor');
+	my $plan = $j->daemon->client('-c', 'rebuild', '-i', $t->addr('c'), '--dry-run');
+	like($plan, qr/Replace all data.*from \Q${\ $t->addr('b') }\E/, 'the dry run names a replica as the donor');
+	like($plan, qr/they are among the GTIDs/, 'and does not call the whole range extra') if $flavour eq 'mariadb';
 	is_deeply($j->api('jobs'), [], 'and creates no job');
 	like($j->await_condition('errant-transactions')->{Fix},
 	    qr/-c rebuild -i \Q${\ $t->addr('c') }/, 'the status gives the command');
