@@ -96,7 +96,10 @@ is_to_acknowledge(const struct turn *t)
 		   t->primary->in->semi_sync_source_enabled);
 }
 
-/* The other members that replicate, separated by commas. */
+/*
+ * The other members that replicate, separated by commas. One with reused GTIDs
+ * is left out: its source can reject it at any time, whatever the job does.
+ */
 static const char *
 list_replicating(const struct turn *t)
 {
@@ -107,6 +110,7 @@ list_replicating(const struct turn *t)
 
 		if (m != t->server && world_is_fresh(t->w, m) &&
 		    instance_is_running(m->in) &&
+		    !server_has_reused_gtids(t->c, m->in->key) &&
 		    strlen(list) + KEY_TEXT_MAX < feature_long_max(t->c))
 			list = arena_printf(
 			    t->a, "%s,%s", turn_name(t, m->in->key), list);

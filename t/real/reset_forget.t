@@ -69,7 +69,8 @@ sub advice_repairs {
 		my ($command) = map { $_->{Fix} =~ /orchestrator-client (-c rebuild -i \Q$address\E --force)$/ }
 		    @{ $j->api('cluster-status/<a>')->{Conditions} };
 		ok($command, "the status advises a rebuild of $name");
-		is($j->await($j->request("rebuild/{$name}?force=true"))->{State}, 'succeeded', 'which succeeds');
+		my $job = $j->await($j->request("rebuild/{$name}?force=true"));
+		is("$job->{State} $job->{Error}", 'succeeded ', 'which succeeds');
 	}
 	$j->await_healthy;
 	return ok($j->equal_data, 'all servers have the same rows');
