@@ -8,6 +8,7 @@
 
 #include "analysis/rewind.h"
 #include "authority/write_gate.h"
+#include "control/job.h"
 #include "plan/promotion_request.h"
 #include "plan/rules/preflight.h"
 #include "plan/rules/reach.h"
@@ -103,6 +104,20 @@ keeps_up(const struct world *w, const struct member *m, struct key primary)
 	       !m->in->io_waits_for_disk && !instance_is_binlog_server(m->in);
 }
 
+/*
+ * Whether the probe of a replica can show transactions that the primary logged
+ * after its own probe. That includes a replica that has just been stopped.
+ */
+static bool
+may_show_newer_commits(
+    const struct world *w, const struct member *m, const struct member *primary)
+{
+	return keeps_up(w, m, primary->in->key) ||
+	       (key_eq(m->in->source_key, primary->in->key) &&
+		   m->health.last_seen.us > primary->health.last_seen.us &&
+		   !server_has_reused_gtids(w->control, m->in->key));
+}
+
 /* The MariaDB position that has the later GTID of each domain. */
 static const char *
 later_position(const char *x, const char *y, struct arena *a)
@@ -169,14 +184,14 @@ advanced(const struct member *m, struct coord end, struct history gtids,
  */
 static void
 align_replicas(const struct world *w, const struct member **at,
-    const struct instance *primary, struct arena *a)
+    const struct member *old, struct arena *a)
 {
-	const struct instance *newest = NULL;
+	const struct instance *primary = old->in, *newest = NULL;
 	struct history gtids;
 	struct coord end;
 
 	for (size_t i = 0; i < w->n; i++)
-		if (keeps_up(w, at[i], primary->key) &&
+		if (may_show_newer_commits(w, at[i], old) &&
 		    (newest == NULL || coord_cmp(&at[i]->in->read_coord,
 					   &newest->read_coord) > 0))
 			newest = at[i]->in;
@@ -205,7 +220,7 @@ without_primary(
 	out->at = memcpy(at, w->at, w->n * sizeof *at);
 	out->failure_assumed = old->health.failures == 0;
 	if (out->failure_assumed)
-		align_replicas(w, at, old->in, a);
+		align_replicas(w, at, old, a);
 	for (size_t i = 0; i < w->n; i++) {
 		const char *why =
 		    in_control ? NULL : dry_run_uncontrollable(w, w->at[i], a);

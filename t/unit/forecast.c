@@ -24,8 +24,16 @@ struct row {
 #define BROKEN_AHEAD SAFE SEMI_SYNC "b pos=bin.000001:900\n" \
 	"c broken pos=bin.000001:500 read=bin.000001:990 keeps_up\n"
 #define BROKEN_AHEAD_MYSQL GTID BROKEN_AHEAD "c gtid=@a:1-5 retrieved_gtid_set=@a:1-10\n"
+/* Both threads of c were stopped with a transaction in its relay log. */
+#define STOPPED_AHEAD SAFE SEMI_SYNC "a mariadb=0-7-9 server_id=7 self=bin.000001:900\n" \
+	"b mariadb=0-7-9 mariadb_io_pos=0-7-9 pos=bin.000001:900 keeps_up\n" \
+	"c mariadb=0-7-9 mariadb_io_pos=0-7-10 pos=bin.000001:900 read=bin.000001:990 stopped\n"
 
 static const struct row rows[] = {
+	{ "a stopped replica was probed last", "a > b c", STOPPED_AHEAD "a,b seen=1\n",
+	    true, "yes shop: would fail over from a:3306 to b:3306", NULL, NULL },
+	{ "... and later probes of the others lack its transaction", "a > b c",
+	    STOPPED_AHEAD "c seen=1\n", true, "NO  shop: The relay log of c:3306", NULL, NULL },
 	{ "a broken replica was probed last", "a > b c", BROKEN_AHEAD_MYSQL
 	    "b keeps_up\n", true, "yes shop: would fail over from a:3306 to b:3306",
 	    NULL, NULL },
