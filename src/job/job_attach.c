@@ -347,6 +347,9 @@ job_step_restore(struct turn *t)
 	const struct job_result *last = &t->in->result;
 	const char *error = t->job->error, *cause = last->err.text;
 	bool reachable = t->server != NULL && world_is_fresh(t->w, t->server);
+	/* A probe from before the attempt does not show why it has failed. */
+	bool awaits_probe =
+	    reachable && t->server->health.last_seen.us < last->at.us;
 
 	if (reachable && cause[0] == '\0')
 		cause = t->server->in->last_sql_error[0] != '\0'
@@ -364,7 +367,7 @@ job_step_restore(struct turn *t)
 		    "%s. %s is unreachable. "
 		    "Start the server, check that it replicates, and repeat the job",
 		    error, t->name);
-	else if ((last->what != NULL && cause[0] != '\0') ||
+	else if ((last->what != NULL && cause[0] != '\0' && !awaits_probe) ||
 		 wall_sub(t->w->now, t->job->step_began).us > RESTORE_LIMIT.us)
 		turn_fail(t, "%s. %s is not replicating%s%s%s", error, t->name,
 		    reachable ? threads_text(t) : "",

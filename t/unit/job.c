@@ -842,6 +842,41 @@ test_catch_up(void)
 	    "a server that lacks some is awaited");
 }
 
+/* ---- a failed restart ---- */
+
+static void
+with_failed_start(struct fixture *f)
+{
+	f->job.step = "restore";
+	f->job.step_began = AT(-1);
+	f->job.error = "status 1";
+	f->in[D].io_state = f->in[D].sql_state = THREAD_STOPPED;
+	f->in[D].io_running = f->in[D].sql_running = false;
+	f->result = (struct job_result){ .what = "start-replica",
+		.at = f->m[D].health.last_seen,
+		.err = { ERR_SERVER, "no start" } };
+}
+
+static void
+with_older_probe(struct fixture *f)
+{
+	with_failed_start(f);
+	f->result.at.us++;
+}
+
+static void
+test_failed_start(void)
+{
+	char text[OUTCOME_MAX];
+
+	ok(strstr(play("drain", with_failed_start, text),
+	       "is not replicating") != NULL,
+	    "a job reports the threads of a server that does not replicate");
+	ok(strstr(play("drain", with_older_probe, text),
+	       "is not replicating") == NULL,
+	    "but waits for a probe first, because the server may be down");
+}
+
 /* ---- the progress of a hook ---- */
 
 static void
@@ -912,6 +947,7 @@ main(void)
 	test_clone_results();
 	test_cancellations();
 	test_catch_up();
+	test_failed_start();
 	test_meter();
 	test_filter();
 	return tap_done();
