@@ -12,6 +12,7 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Availability.pm \
 	%D%/lists/conflict-writer-became-replica.actions \
 	%D%/lists/fenced-primary-reused-gtids.actions \
 	%D%/lists/holder-with-reset-logs.actions \
+	%D%/lists/stopped-co-primary-cannot-fetch.actions \
 	%D%/lists/forced-takeover-discards-relay-log.actions \
 	%D%/lists/recover-beside-former-primary.actions \
 	%D%/lists/lost-relay-log-after-new-writes.actions \

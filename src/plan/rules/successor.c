@@ -605,13 +605,15 @@ tell_stuck(const struct choosing *c, const struct rated *best,
 			continue;
 		if (new_history_ignores(c->s->w, r->before))
 			continue;
+		out->at[i].is_stuck = true;
+		if (out->stuck != NULL)
+			continue;
 		out->stuck = r->m;
 		out->stuck_why = r->stuck;
 		if (r->stuck == NULL) {
 			successor_can_get(c->s->w, best->m, r->m, &err);
 			out->stuck_why = arena_strdup(c->a, err.text);
 		}
-		return;
 	}
 }
 

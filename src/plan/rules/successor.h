@@ -45,6 +45,7 @@ struct heir {
 	const struct member *m;
 	const char *unfit; /* why it cannot take the place; NULL: it can */
 	const char *why;   /* in short: why it was, or was not, taken */
+	bool is_stuck; /* it has transactions that the chosen replica cannot get */
 };
 
 struct heirs {
@@ -62,8 +63,7 @@ struct heirs {
 	/* It has received the same as the giver (without one, as the chosen replica),
 	 * and can replace that replica if its SQL thread stalls; or NULL. */
 	const struct member *substitute;
-	/* It received what nobody else has, and the chosen one cannot get that:
-	 * who and why; NULL: nobody did. */
+	/* The first replica with is_stuck, or NULL, and the reason. */
 	const struct member *stuck;
 	const char *stuck_why;
 };

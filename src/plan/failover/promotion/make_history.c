@@ -284,6 +284,16 @@ check_left_behind(const struct failover *f, const struct instance *best)
 	return ERR_NONE;
 }
 
+/* Whether the successor will have all transactions that the replica has. */
+static bool
+reaches_successor(const struct heirs *h, const struct member *r)
+{
+	for (size_t i = 0; i < h->n; i++)
+		if (h->at[i].m == r)
+			return !h->at[i].is_stuck;
+	return true;
+}
+
 /*
  * Asynchronous replication accepts the loss of the last moments. A replica that
  * had stopped receiving while the primary was in service lacks much more.
@@ -306,7 +316,8 @@ failover_check_history(
 	if (waives(m->r, WAIVE_ASYNC_LOSS) && !promise_given(f))
 		return check_left_behind(f, best);
 	for (size_t i = 0; i < s->n; i++)
-		if (s->barred[i] == NULL && s->replica[i] != h->stuck &&
+		if (s->barred[i] == NULL &&
+		    reaches_successor(h, s->replica[i]) &&
 		    was_receiving(f, s->replica[i]) &&
 		    !shows_no_history(s->replica[i]->in, had, a) &&
 		    !lacks_backlog(s->before[i]) &&
@@ -329,6 +340,14 @@ failover_check_history(
 			server_identity(f->old->in, a), a),
 		    a);
 	gap = server_missing(best, BASIS_RECEIVED, f->old->in, had, a);
+	if (!gap.known && h->stuck != NULL)
+		return err_set(m->err, ERR_INVALID,
+		    "no eligible replica was receiving from %s, "
+		    "and %s cannot get the transactions of %s: %s%s",
+		    make_name(m, f->old->in->key), make_name(m, best->key),
+		    make_name(m, h->stuck->in->key), h->stuck_why,
+		    promise_advice(f,
+			". Start the primary or repair replication" OR_ACCEPT_LOSS));
 	/* Without GTIDs, make_loss() reports the loss by binlog position. */
 	if (!gap.known || gap.count == 0)
 		return ERR_NONE;
