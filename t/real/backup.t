@@ -83,6 +83,8 @@ Scenario->run(
 		lose_store($s);
 		is($s->client('restore', '-f', $file), "Backup restored\n", 'is restored');
 		$s->soon('the outdated record is a conflict', sub { $s->{d}->log =~ /Conflict:/ });
+		# The adoption depends on a having started before b, and Uptime has whole seconds.
+		$s->soon('a is known to be older', sub { $s->api('instance/{a}')->{Uptime} >= 2 });
 		$s->start('b');
 		$s->await_writable('a');
 		is($s->role('a'), 'primary', 'the server with all transactions is adopted');
