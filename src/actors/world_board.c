@@ -13,6 +13,7 @@
 #include "actors/failure.h"
 #include "actors/preflight/preflight.h"
 #include "base/mem.h"
+#include "control/job.h"
 
 static bool
 is_banned(const void *arg, struct key key)
@@ -178,12 +179,15 @@ add_members(struct world_board *b, struct ctx *ctx,
 static void
 omit_forgotten(struct world_board *b, struct ctx *ctx)
 {
+	const struct control *c = b->control->control;
 	size_t kept = 0;
 
-	if (board_version(ctx, BOARD_FORGOTTEN) == 0)
+	if (board_version(ctx, BOARD_FORGOTTEN) == 0 &&
+	    control_count(c, CONTROL_removed_server) == 0)
 		return; /* no server was ever forgotten */
 	for (size_t i = 0; i < b->world.n; i++)
-		if (!directory_has_dropped(ctx, b->at[i]->in->key))
+		if (!directory_has_dropped(ctx, b->at[i]->in->key) &&
+		    !server_predates_removal(c, b->at[i]))
 			b->at[kept++] = b->at[i];
 	b->world.n = kept;
 }

@@ -133,6 +133,15 @@ server_is_removed(const struct control *c, struct key key)
 	return ROW_FIND(c, removed_server, .key = key) != NULL;
 }
 
+bool
+server_predates_removal(const struct control *c, const struct member *m)
+{
+	const struct control_removed_server *row =
+	    ROW_FIND(c, removed_server, .key = m->in->key);
+
+	return row != NULL && m->health.first_known.us < row->since.us;
+}
+
 const char *
 server_incomplete(const struct control *c, const struct instance *in)
 {

@@ -86,6 +86,11 @@ bool server_is_provisional(const struct control *c, const struct member *m);
 /* Whether remove-replica has removed the server, and it has not returned. */
 bool server_is_removed(const struct control *c, struct key key);
 /*
+ * Whether this node's inventory has the server from before its removal, as on a
+ * raft node that was down then. Such an entry must not join a cluster record.
+ */
+bool server_predates_removal(const struct control *c, const struct member *m);
+/*
  * Why the data of a server may be incomplete; NULL if it is not. Such a server
  * must not be a source, a replica or a donor. The text is static, and completes
  * a sentence about the server.

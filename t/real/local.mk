@@ -27,6 +27,7 @@ REAL_TESTS += %D%/rejoin.t %D%/galera.t %D%/fence.t %D%/preempt.t
 REAL_TESTS += %D%/evacuation.t %D%/job_request.t %D%/rebuild.t %D%/rebuild_hook.t %D%/restart.t
 REAL_TESTS += %D%/job_failover.t
 REAL_TESTS += %D%/add_remove.t
+REAL_TESTS += %D%/remove_group.t
 REAL_TESTS += %D%/parallel_applier.t %D%/power_cut.t %D%/soak.t
 EXTRA_DIST += %D%/healing.t %D%/unattended.t
 REAL_TESTS += %D%/blocked_applier.t %D%/catch_up.t %D%/drill.t %D%/killed_writes.t

@@ -56,6 +56,26 @@ is_provisional(const struct missing *m, const struct place *place)
 	return provisional;
 }
 
+/* See server_predates_removal(). */
+static bool
+is_left_from_removal(struct ctx *ctx, const struct control *control,
+    struct key key)
+{
+	char text[KEY_TEXT_MAX];
+	const struct place *place =
+	    board_get(ctx, BOARD_PLACE, key_text(key, text));
+	const struct cluster_snap *snap = place == NULL ? NULL :
+	    board_get(ctx, BOARD_CLUSTER, place->cluster);
+	bool left = false;
+
+	for (size_t i = 0; snap != NULL && i < snap->n; i++)
+		left |= key_eq(snap->members[i].in->key, key) &&
+		    server_predates_removal(control, &snap->members[i]);
+	shared_unref(snap);
+	shared_unref(place);
+	return left;
+}
+
 static void
 on_place(void *arg, const char *text, void *place)
 {
@@ -64,7 +84,8 @@ on_place(void *arg, const char *text, void *place)
 
 	if (m->n < AT_ONCE && key_valid(key) && key_check(key, NULL) == ERR_NONE &&
 	    !control_knows(m->control, key) && !is_provisional(m, place) &&
-	    !directory_has_dropped(m->ctx, key))
+	    !directory_has_dropped(m->ctx, key) &&
+	    !is_left_from_removal(m->ctx, m->control, key))
 		m->at[m->n++] = key;
 }
 
@@ -127,6 +148,20 @@ forget_gone(void *arg, enum control_table table, const void *was,
 		    DUR_S(60), .host = s->key.host, .port = s->key.port);
 }
 
+/* forget_gone() does not see a removal from before the start of this node. */
+static void
+forget_removed(struct ctx *ctx, const struct control *control)
+{
+	const struct control_removed_server *s;
+	struct control_iter it;
+
+	control_each(control, CONTROL_removed_server, &it);
+	while ((s = control_next(&it)) != NULL)
+		if (is_left_from_removal(ctx, control, s->key))
+			act_request(ctx, app_of(ctx)->directory, server_forget,
+			    DUR_S(60), .host = s->key.host, .port = s->key.port);
+}
+
 static void
 compare_with_group(struct census *ce, struct ctx *ctx)
 {
@@ -138,6 +173,7 @@ compare_with_group(struct census *ce, struct ctx *ctx)
 		control_diff(ce->seen, c->control, forget_gone, ctx);
 	if (changed || ++ce->looks >= LOOKS_MAX) {
 		ce->looks = 0;
+		forget_removed(ctx, c->control);
 		find_missing(ctx, c->control);
 		if (raft_acting(ctx) != RAFT_NOT_ACTING)
 			tell_group(ctx, c->control);

@@ -15,6 +15,7 @@
 #include "actors/world_board.h"
 #include "base/mem.h"
 #include "control/feature.h"
+#include "control/job.h"
 #include "authority/former_identity.h"
 #include "control/restraint.h"
 #include "reconcile/reconcile.h"
@@ -561,10 +562,12 @@ record_root(struct reconciler *rc, struct ctx *ctx,
 
 /* If so, the cluster is examined again with its next snapshot. */
 static bool
-lists_forgotten_server(struct ctx *ctx, const struct cluster_snap *snap)
+lists_forgotten_server(
+    struct ctx *ctx, const struct control *c, const struct cluster_snap *snap)
 {
 	for (size_t i = 0; i < snap->n; i++)
-		if (directory_has_dropped(ctx, snap->members[i].in->key))
+		if (directory_has_dropped(ctx, snap->members[i].in->key) ||
+		    server_predates_removal(c, &snap->members[i]))
 			return true;
 	return false;
 }
@@ -578,7 +581,7 @@ examine(struct reconciler *rc, struct ctx *ctx, const struct cluster_snap *snap)
 
 	for (size_t i = 0; i < snap->n; i++)
 		schedule_server(rc, snap->members[i].in->key);
-	if (root != NULL && !lists_forgotten_server(ctx, snap))
+	if (root != NULL && !lists_forgotten_server(ctx, rc->control, snap))
 		await(rc, NULL, &(struct action){ .server = root->in->key },
 		    record_root(rc, ctx, snap, root));
 }

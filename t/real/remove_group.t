@@ -1,0 +1,48 @@
+#!/usr/bin/env perl
+# SPDX-License-Identifier: Apache-2.0
+#
+# A raft node that was down during remove-replica still has the server in its
+# store. It does not bring the server back when it becomes the leader.
+use strict;
+use warnings;
+use lib "$ENV{top_srcdir}/t/lib";
+use Jobs;
+use List::Util qw(first);
+use Test::More;
+use Trial;
+
+my $missing = Daemon->missing || Trial->missing('mariadb');
+plan skip_all => $missing if $missing;
+
+my $j = Jobs->new('mariadb', drawing => 'a > b c d', nodes => 3);
+my ($t, $group) = ($j->topology, $j->group);
+
+sub addresses {
+	my ($node) = @_;
+	return [ sort map {"$_->{Key}{Hostname}:$_->{Key}{Port}"} @{ $node->get('/api/all-instances') } ];
+}
+
+sub elect {
+	my ($node) = @_;
+	return Topology::wait_for('the new leader', sub {
+		$group->leader->get("/api/raft-yield/$node->{raft}");
+		return $group->leader == $node;
+	});
+}
+
+my $leader = $group->leader;
+my $node = first { $_ != $leader } $group->nodes;
+elect($node);
+Topology::wait_for('the node to know all servers', sub { @{ addresses($node) } == 4 });
+elect($leader);
+$node->stop;
+
+is($j->await($j->request('remove-replica/{d}'))->{State}, 'succeeded', 'd is removed while a node is down');
+
+$node->start;
+elect($node);
+ok(eval { Topology::wait_for('d to be unknown', sub { @{ addresses($node) } == 3 }) }, 'the node forgets d');
+$node->await_probes($t->addr('a'), 5);
+is_deeply(addresses($node), [ sort map { $t->addr($_) } qw(a b c) ], 'that node does not bring d back as the leader');
+like($node->client('remove-replica', $t->addr('d'), '-y'), qr/already been removed/, 'and the removal stays on record');
+done_testing();
