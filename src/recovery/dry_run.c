@@ -118,6 +118,20 @@ may_show_newer_commits(
 		   !server_has_reused_gtids(w->control, m->in->key));
 }
 
+/* A probe can see the position of a transaction before it sees the GTID. */
+static bool
+has_received_more(const struct world *w, const struct instance *in,
+    const struct instance *other, struct arena *a)
+{
+	int order = coord_cmp(&in->read_coord, &other->read_coord);
+
+	if (order != 0)
+		return order > 0;
+	return !server_has_reused_gtids(w->control, in->key) &&
+	       history_lacks(
+		   history_received(other, a), history_received(in, a));
+}
+
 /* The MariaDB position that has the later GTID of each domain. */
 static const char *
 later_position(const char *x, const char *y, struct arena *a)
@@ -192,8 +206,8 @@ align_replicas(const struct world *w, const struct member **at,
 
 	for (size_t i = 0; i < w->n; i++)
 		if (may_show_newer_commits(w, at[i], old) &&
-		    (newest == NULL || coord_cmp(&at[i]->in->read_coord,
-					   &newest->read_coord) > 0))
+		    (newest == NULL ||
+			has_received_more(w, at[i]->in, newest, a)))
 			newest = at[i]->in;
 	if (newest == NULL || rewind_of(w->control, primary->key) != NULL)
 		return;

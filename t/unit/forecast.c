@@ -34,6 +34,10 @@ static const struct row rows[] = {
 	    true, "yes shop: would fail over from a:3306 to b:3306", NULL, NULL },
 	{ "... and later probes of the others lack its transaction", "a > b c",
 	    STOPPED_AHEAD "c seen=1\n", true, "NO  shop: The relay log of c:3306", NULL, NULL },
+	{ "a probe saw the position of a transaction before its GTID", "a > b c", GTID SAFE
+	    "b pos=bin.000001:900 read=bin.000001:990 retrieved_gtid_set=@a:1-9 keeps_up\n"
+	    "c pos=bin.000001:990 gtid=@a:10 keeps_up\n",
+	    true, "yes shop: would fail over from a:3306 to b:3306", NULL, NULL },
 	{ "a broken replica was probed last", "a > b c", BROKEN_AHEAD_MYSQL
 	    "b keeps_up\n", true, "yes shop: would fail over from a:3306 to b:3306",
 	    NULL, NULL },
