@@ -152,6 +152,15 @@ sub leader {
 	    . Topology::tail($_->dir . '/log', 10) } $self->nodes;
 }
 
+# Hands the leadership over to a node.
+sub elect {
+	my ($self, $node) = @_;
+	return Topology::wait_for('the new leader', sub {
+		$self->leader->get("/api/raft-yield/$node->{raft}");
+		return $self->leader == $node;
+	});
+}
+
 # Take away all that the node had; it must not run.
 sub wipe {
 	my ($self, $d) = @_;

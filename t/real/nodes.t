@@ -34,14 +34,6 @@ sub soon {
 	    || BAIL_OUT(conditions() . $group->leader->log);
 }
 
-sub elect {
-	my ($node) = @_;
-	return Topology::wait_for('the new leader', sub {
-		$group->leader->get("/api/raft-yield/$node->{raft}");
-		return $group->leader == $node;
-	});
-}
-
 sub set_password {
 	my ($node, $password) = @_;
 	$node->configure(MySQLTopologyPassword => $password);
@@ -83,7 +75,7 @@ soon('until it is corrected', sub { conditions() !~ /^(?:node|topology)-login/m 
 
 restart_with_clock($fast, '+300');
 restart_with_clock($slow, '-300');
-elect($fast);
+$group->elect($fast);
 $net->cut($third->{name}, from => 'c');
 soon('a node that cannot reach a server is reported', sub { conditions() =~ /node-network: .*\Q$third->{raft}/m });
 $net->mend($third->{name});
@@ -100,7 +92,7 @@ soon('the node with the fast clock switches over', sub {
 	$fast->get('/api/graceful-master-takeover-auto/' . ($t->addr('a') . q{/} . $t->addr('b')) =~ tr{:}{/}r);
 	return 0;
 });
-elect($slow);
+$group->elect($slow);
 set_clock($slow, '-7500');
 soon('a step is reported', sub { conditions() =~ /clock-skew: .*stepped/m });
 my $date = HTTP::Tiny->new->get($slow->url . '/api/health')->{headers}{date};

@@ -22,25 +22,17 @@ sub addresses {
 	return [ sort map {"$_->{Key}{Hostname}:$_->{Key}{Port}"} @{ $node->get('/api/all-instances') } ];
 }
 
-sub elect {
-	my ($node) = @_;
-	return Topology::wait_for('the new leader', sub {
-		$group->leader->get("/api/raft-yield/$node->{raft}");
-		return $group->leader == $node;
-	});
-}
-
 my $leader = $group->leader;
 my $node = first { $_ != $leader } $group->nodes;
-elect($node);
+$group->elect($node);
 Topology::wait_for('the node to know all servers', sub { @{ addresses($node) } == 4 });
-elect($leader);
+$group->elect($leader);
 $node->stop;
 
 is($j->await($j->request('remove-replica/{d}'))->{State}, 'succeeded', 'd is removed while a node is down');
 
 $node->start;
-elect($node);
+$group->elect($node);
 ok(eval { Topology::wait_for('d to be unknown', sub { @{ addresses($node) } == 3 }) }, 'the node forgets d');
 $node->await_probes($t->addr('a'), 5);
 is_deeply(addresses($node), [ sort map { $t->addr($_) } qw(a b c) ], 'that node does not bring d back as the leader');
