@@ -21,7 +21,8 @@ enum {
 	FEATURE_4_2 = 4, /* large values and restores; the job "restart" */
 	FEATURE_4_3 = 5, /* the tables and commands of release 4.3 */
 	FEATURE_4_4 = 6, /* relaxed flush settings */
-	FEATURE_SUPPORTED = FEATURE_4_4, /* by this binary */
+	FEATURE_5_0 = 7, /* the tables and commands of release 5.0 */
+	FEATURE_SUPPORTED = FEATURE_5_0, /* by this binary */
 };
 
 struct change;

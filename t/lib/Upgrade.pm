@@ -22,7 +22,7 @@ our @EXPORT_OK = qw(add_raft_node config fail_over feature_level fixture
 
 # The feature level of each earlier release.
 my %LEVELS = ('5657a06' => 1, '47eb638' => 2, '5cbe16b' => 3, '8eb70d2e' => 4, '4b9861f8' => 5);
-our $LEVEL = 6;    # of this build
+our $LEVEL = 7;    # of this build
 my $previous;    # the directory of the release that use_release() chose
 
 my $YEARS = 50;    # that the fixtures' downtimes and history last
