@@ -176,12 +176,48 @@ sub evacuation {
 	return;
 }
 
+# The servers of this test start later than those of the fixture, so b has restarted.
+sub relaxed_server {
+	my ($release) = @_;
+	my $t = servers('a > b c d', qw(b c d));
+	my $dir = $t->dir;
+	$t->kill('a');
+	Net::run('tar', '--no-same-owner', '-xzf', fixture("$release/relaxed.tar.gz"), '-C', $dir);
+	my $d = Daemon->new(config(), SQLite3DataFile => "$dir/store.sqlite3");
+	wait_until('the status reports that b restarted with relaxed flush settings',
+	    sub { return $d->client('status') =~ /:3302\ may\ have\ lost\ transactions/xms }) or diag($d->client('status'));
+	is(scalar $t->sql('b', 'SELECT @@read_only'), 1, 'b is not promoted');
+	return;
+}
+
+sub running_job {
+	my ($release) = @_;
+	my $t = servers('a > b c d', qw(b c d));
+	my $dir = $t->dir;
+	Net::run('tar', '--no-same-owner', '-xzf', fixture("$release/job.tar.gz"), '-C', $dir);
+	my $old = JSON::PP::decode_json(Topology::read_file("$dir/responses.json"));
+	my $d = Daemon->new(config(), SQLite3DataFile => "$dir/store.sqlite3", flags => ['-noop']);
+	is_deeply(known_fields(scalar $d->get('/api/job/1'), $old), $old, 'the job is unchanged');
+	is(scalar @{ $d->get('/api/downtimed') }, 1, 'its replica is out of service');
+	$d->stop;
+	$d->{flags} = [];
+	$d->configure(RestartProcesses => ['false'], RestartDrainSeconds => 600);
+	$d->start;
+	$d->get('/api/cancel-job/1');
+	wait_until('the job ends', sub { return $d->get('/api/job/1')->{Ended} }) or diag($d->log);
+	is_deeply(scalar $d->get('/api/downtimed'), [], 'and returns its replica to service');
+	return;
+}
+
 for my $release (@ARGV ? @ARGV : Upgrade::releases()) {
 	my @from = ($release, Upgrade::level_of($release));
 	subtest "$release: SQLite", \&sqlite, @from;
 	subtest "$release: shared MySQL backend", \&shared_backend, @from;
 	subtest "$release: raft group", \&raft_with_one_node_down, @from;
 	subtest "$release: evacuation", \&evacuation, $release if Upgrade::level_of($release) > 4;
+	next if Upgrade::level_of($release) < 6;
+	subtest "$release: relaxed server", \&relaxed_server, $release;
+	subtest "$release: running job", \&running_job, $release;
 }
 
 subtest 'new raft group' => sub {
