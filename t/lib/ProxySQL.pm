@@ -38,6 +38,7 @@ my %COMMAND = (
 	'LOAD MYSQL SERVERS TO RUNTIME' => "BEGIN; $LOAD COMMIT",
 	'SAVE MYSQL SERVERS TO DISK' => 'BEGIN;' . copy('mysql_servers', 'saved') . 'COMMIT',
 	'LOAD MYSQL VARIABLES TO RUNTIME' => 'BEGIN;' . copy('global_variables', 'runtime_global_variables') . 'COMMIT',
+	'SAVE MYSQL VARIABLES TO DISK' => 'SELECT 1 WHERE 0',
 );
 
 sub create {

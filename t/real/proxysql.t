@@ -113,8 +113,9 @@ is($standin->sqlite("$stale; SELECT changes() AS n") =~ tr/\x1e//dr, 'n0',
     'a statement of the earlier epoch has no effect');
 
 like($d->get('/api/failover-verdict/id:1?format=words')->[0],
-    qr/ proxysql-settings: .*apply a write twice.* proxysql-settings: .*AUTO_INCREMENT/s,
-    'the verdict warns of the stock variables');
+    qr/ proxysql-settings: .*AUTO_INCREMENT/s, 'the verdict warns of a stock variable');
+is($proxy->sql('SELECT variable_value FROM runtime_global_variables '
+	. q{WHERE variable_name = 'mysql-query_retries_on_failure'}), 0, 'the proxy repeats no statement');
 
 $t->wait_replicating($_) for qw(a c);
 soon('the cluster would fail over', sub { $d->get('/api/failover-verdict/id:1')->[0]{FailsOver} });

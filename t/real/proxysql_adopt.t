@@ -93,7 +93,7 @@ $proxy->sql(q{DELETE FROM mysql_servers WHERE hostname = 'other-name'});
 is(scalar(() = $proxy->statements =~ /^LOAD/mg), 1, 'nothing was loaded so far');
 
 like(adopt(), qr/now manages the hostgroups of cluster shop/, 'the adoption');
-is(scalar(() = $proxy->statements =~ /^LOAD/mg), 2, 'loads the servers once');
+is(scalar(() = $proxy->statements =~ /^LOAD MYSQL SERVERS/mg), 2, 'loads the servers once');
 is(online(10) . ' / ' . online(20), 'a / b c', 'with the current writer');
 is(online(30), '2', 'and keeps the writer that the monitor of another cluster chose');
 is(status()->{Problem}, q{}, 'the proxy is in sync');

@@ -467,6 +467,15 @@ accept_writer_as_reader(struct proxysql *p)
 	}
 }
 
+static bool
+manages_a_cluster(const struct proxysql *p)
+{
+	for (size_t i = 0; i < p->clusters; i++)
+		if (p->cluster[i].managed)
+			return true;
+	return false;
+}
+
 static void
 reconcile(struct proxysql *p, struct ctx *ctx, const struct config *config)
 {
@@ -488,6 +497,11 @@ reconcile(struct proxysql *p, struct ctx *ctx, const struct config *config)
 	}
 	for (size_t i = 0; i < p->clusters; i++)
 		conclude(p, &p->cluster[i], &plan[i], observes);
+	if (writes && manages_a_cluster(p) && p->admin.err.code == ERR_NONE &&
+	    proxy_disable_retries(&p->settings, &p->admin))
+		act_log(ctx, LOG_NOTICE,
+		    "Set mysql-query_retries_on_failure to 0, "
+		    "so that a failover cannot apply a write twice");
 }
 
 void

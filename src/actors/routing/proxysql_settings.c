@@ -8,6 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* The row of the variable that orchestrator sets itself. */
+enum { QUERY_RETRIES };
+
 static const struct variable {
 	const char *name;
 	int64_t min, max;
@@ -15,7 +18,7 @@ static const struct variable {
 	bool pins; /* it keeps connections in use, which defeats a drain */
 	const char *risk;
 } variables[PROXY_VARIABLES] = {
-	{ "mysql-query_retries_on_failure", 0, 0, "0", false,
+	[QUERY_RETRIES] = { "mysql-query_retries_on_failure", 0, 0, "0", false,
 	    "a failover can apply a write twice" },
 	{ "mysql-auto_increment_delay_multiplex", 0, 0, "0", true,
 	    "clients that insert into AUTO_INCREMENT tables "
@@ -51,6 +54,21 @@ proxy_settings_read(struct proxy_settings *s, struct admin *a)
 			s->unsafe[i] = s->value[i] < variables[i].min ||
 				       s->value[i] > variables[i].max;
 		}
+}
+
+bool
+proxy_disable_retries(struct proxy_settings *s, struct admin *a)
+{
+	if (!s->unsafe[QUERY_RETRIES])
+		return false;
+	admin_run(a, arena_printf(&a->arena,
+			 "UPDATE global_variables SET variable_value = '0' "
+			 "WHERE variable_name = '%s'",
+			 variables[QUERY_RETRIES].name));
+	admin_run(a, "LOAD MYSQL VARIABLES TO RUNTIME");
+	admin_run(a, "SAVE MYSQL VARIABLES TO DISK");
+	s->unsafe[QUERY_RETRIES] = false; /* until it is read again */
+	return a->err.code == ERR_NONE;
 }
 
 const char *

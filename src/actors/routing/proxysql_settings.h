@@ -16,6 +16,13 @@ struct proxy_settings {
 /* Leaves s unchanged after an error. */
 void proxy_settings_read(struct proxy_settings *s, struct admin *a);
 
+/*
+ * Sets mysql-query_retries_on_failure to 0. Otherwise ProxySQL sends a write
+ * whose answer was lost in a failover to the new primary, which may have it.
+ * Returns whether the variable was changed.
+ */
+bool proxy_disable_retries(struct proxy_settings *s, struct admin *a);
+
 /* The risk and the fix of one variable; NULL if it is safe. */
 const char *proxy_setting_warning(const struct proxy_settings *s,
     size_t variable, const struct config *config, struct arena *a);
