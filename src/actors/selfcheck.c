@@ -142,23 +142,33 @@ add_certificates(struct buf *report, struct ctx *ctx)
 	shared_unref(c);
 }
 
-/* With these, a failover or switchover depends on which node leads. */
+static void
+add_setting(struct buf *report, const struct config *c, enum config_key key)
+{
+	node_fact_pack(report, (struct node_fact){ .kind = NODE_SETTING,
+				   .subject = config_info(key)->name,
+				   .value = config_fingerprint(c, key) });
+}
+
+/*
+ * With these keys, and with those that a cluster can override, a failover or
+ * switchover depends on which node leads.
+ */
 static void
 add_settings(struct buf *report, struct ctx *ctx)
 {
 	static const char *const names[] = { "RecoverMasterClusterFilters",
-		"AutomaticFailover", "DurabilityPolicy", "MySQLReplicationUser",
+		"ClusterPolicies", "MySQLReplicationUser",
 		"MySQLReplicationPassword", "ReplicationCredentialsQuery",
 		"PreFailoverProcesses", "PostMasterFailoverProcesses",
 		"PostFailoverProcesses", "Webhooks", "ObserveOnly", NULL };
 	const struct config_shared *c = config_ref(ctx);
 
 	for (const char *const *name = names; *name != NULL; name++)
-		node_fact_pack(
-		    report, (struct node_fact){ .kind = NODE_SETTING,
-				.subject = *name,
-				.value = config_fingerprint(
-				    c->config, config_key_find(*name)) });
+		add_setting(report, c->config, config_key_find(*name));
+	for (unsigned key = 0; key < CONFIG_KEYS; key++)
+		if (config_info(key)->reload == CONFIG_POLICY)
+			add_setting(report, c->config, key);
 	shared_unref(c);
 }
 

@@ -82,9 +82,11 @@ $net->mend($third->{name});
 $group->cut($third, $slow);
 soon('so is a broken link between followers', sub { conditions() =~ /\Q$slow->{raft} is unreachable from $third->{raft}/m });
 $group->mend;
-$third->configure(MySQLReplicationUser => 'repl', MySQLReplicationPassword => 'outdated');
+$third->configure(MySQLReplicationUser => 'repl', MySQLReplicationPassword => 'outdated',
+    ClusterPolicies => { other => { Clusters => ['alias=other'], FailoverMayLoseAcknowledged => JSON::PP::true } });
 $third->get('/api/reload-configuration');
 soon('and a different password', sub { conditions() =~ /node-settings: MySQLReplicationPassword .*\Q$third->{raft}/m });
+soon('and a different policy', sub { conditions() =~ /node-settings: ClusterPolicies .*\Q$third->{raft}/m });
 soon('so are skewed clocks', sub { conditions() =~ /clock-skew: .*\Q$slow->{raft}\E is \d+ s behind/m });
 
 soon('the node with the fast clock switches over', sub {
