@@ -6,9 +6,12 @@
 
 #include <string.h>
 
+#include "actors/consensus/current.h"
+#include "analysis/primary_alert.h"
 #include "ops/framework/order.h"
 #include "ops/recoveries/policy.h"
 #include "ops/framework/record_view.h"
+#include "ops/servers/routing.h"
 
 void
 op_run_cluster(struct op_call *c)
@@ -96,38 +99,67 @@ prefer_recorded_writer(struct op_call *c, struct found *f)
 		*f = recorded;
 }
 
+/* A hint that names a server asks about that server's own topology. */
+static bool
+hint_names_cluster(struct op_call *c, const struct cluster_snap *snap)
+{
+	const char *hint = op_arg(c, "clusterHint");
+
+	return hint != NULL && strcmp(hint, snap->name) != 0 &&
+	       (strcmp(hint, view_alias(c, snap)) == 0 ||
+		   view_record_by_id(c, hint) != NULL);
+}
+
 /*
  * Replaces the observed primary in f by the recorded one, if clients would
  * otherwise be sent to a former primary or to the second of two writers.
  * false: the recorded primary is not known.
  */
 static bool
-prefer_recorded(struct op_call *c, struct found *f)
+prefer_recorded(struct op_call *c, const struct control_cluster_record *r, struct found *f)
 {
-	const struct control_cluster_record *r = view_record(c, f->snap);
-	const char *hint = op_arg(c, "clusterHint");
-
-	/* A hint that names a server asks about that server's own topology. */
-	if (r == NULL || hint == NULL || strcmp(hint, f->snap->name) == 0 ||
-	    (strcmp(hint, view_alias(c, f->snap)) != 0 &&
-		view_record_by_id(c, hint) == NULL))
-		return true;
 	if (record_is_left_behind(view_control(c), f->m->in->key))
 		return view_find(c, r->primary, f);
 	prefer_recorded_writer(c, f);
 	return true;
 }
 
+/* Why check-writer would not send clients to the server; or NULL. */
+static const char *
+writer_obstacle(struct op_call *c, const struct control_cluster_record *r, struct key key)
+{
+	struct route_verdict v = routing_writer_verdict(c, r, key);
+
+	/* Without a daemon, nothing keeps the record up to date. */
+	if (!op_app(c)->probe)
+		return NULL;
+	if (!state_is_current(op_ctx(c)))
+		return STATE_NOT_CURRENT;
+	return v.answer == ROUTE_YES ? NULL :
+	    arena_printf(&c->arena, "%s %s", alert_server_text(key, &c->arena), v.reason);
+}
+
 void
 op_run_primary(struct op_call *c)
 {
 	const struct cluster_snap *snap = view_cluster_arg(c);
+	const struct control_cluster_record *r;
+	const char *obstacle = NULL;
 	struct found f;
+	bool by_cluster;
 
 	if (snap == NULL)
 		return;
-	if (!head_of(snap, &f) || !prefer_recorded(c, &f)) {
+	r = view_record(c, snap);
+	by_cluster = r != NULL && hint_names_cluster(c, snap);
+	if (!head_of(snap, &f) || (by_cluster && !prefer_recorded(c, r, &f))) {
 		reply_error(c, "No masters found");
+		return;
+	}
+	if (by_cluster || (r != NULL && key_eq(f.m->in->key, r->primary)))
+		obstacle = writer_obstacle(c, r, f.m->in->key);
+	if (obstacle != NULL) {
+		reply_error(c, "No masters found: %s", obstacle);
 		return;
 	}
 	view_instance_json(c, reply_raw(c), &f);

@@ -85,24 +85,24 @@ check_reader(struct op_call *c, const struct control_cluster_record *r,
 	return v;
 }
 
-static void
-reply_writer(
+struct route_verdict
+routing_writer_verdict(
     struct op_call *c, const struct control_cluster_record *r, struct key key)
 {
 	const struct member *server = find_member(c, key);
 	struct route_verdict v =
 	    routing_check_writer(view_control(c), r, key, server);
 
-	if (v.answer == ROUTE_YES)
-		v = routing_check_restarted(
-		    &(struct reader_case){ .control = view_control(c),
-			.record = r,
-			.primary = server,
-			.now = view_now(c),
-			.started = op_app(c)->started,
-			.find = find_member,
-			.find_arg = c });
-	reply_verdict(c, r, key, v);
+	if (v.answer != ROUTE_YES)
+		return v;
+	return routing_check_restarted(
+	    &(struct reader_case){ .control = view_control(c),
+		.record = r,
+		.primary = server,
+		.now = view_now(c),
+		.started = op_app(c)->started,
+		.find = find_member,
+		.find_arg = c });
 }
 
 static void
@@ -113,7 +113,7 @@ on_writer_probed(struct op_call *c, const struct msg *m)
 
 	(void)m;
 	if (r != NULL && view_key_arg(c, "host", "port", &key))
-		reply_writer(c, r, key);
+		reply_verdict(c, r, key, routing_writer_verdict(c, r, key));
 }
 
 void
@@ -134,7 +134,7 @@ op_run_check_writer(struct op_call *c)
 		op_ask(c, op_app(c)->directory, server_probe, OP_PROBE_LIMIT,
 		    on_writer_probed, .host = key.host, .port = key.port);
 	else
-		reply_writer(c, r, key);
+		reply_verdict(c, r, key, routing_writer_verdict(c, r, key));
 }
 
 void

@@ -3,7 +3,7 @@
 #ifndef ORC_OPS_ROUTING_H
 #define ORC_OPS_ROUTING_H
 
-#include "control/record.h"
+#include "analysis/routing.h"
 #include "ops/framework/call.h"
 
 /*
@@ -17,5 +17,9 @@ bool routing_lag_arg(struct op_call *c, struct key primary, dur_t *lag);
  * the error was answered.
  */
 const struct control_cluster_record *routing_checked_cluster(struct op_call *c);
+
+/* Whether clients may be sent to that server as the writer of the cluster. */
+struct route_verdict routing_writer_verdict(
+    struct op_call *c, const struct control_cluster_record *r, struct key key);
 
 #endif
