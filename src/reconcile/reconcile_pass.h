@@ -145,6 +145,8 @@ bool pass_confirmed(struct pass *p);
 dur_t pass_still_for(struct pass *p, const struct subject *s);
 /* Replicas of the primary that are reachable and replicate. */
 uint64_t pass_count_replicas(const struct pass *p, bool semi_sync);
+/* Whether fewer replicas acknowledge than the primary needs. */
+bool pass_lacks_semi_sync_replicas(const struct pass *p);
 /* Whether its probes fail without a timeout. It may still be running. */
 bool subject_fails_fast(const struct subject *s);
 /* Whether it has none of the transactions of the cluster. */

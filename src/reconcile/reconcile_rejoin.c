@@ -362,8 +362,8 @@ rule_mark(struct pass *p, const struct subject *s)
 	return pass_update_member(p, s, &row);
 }
 
-static bool
-lacks_semi_sync_replicas(const struct pass *p)
+bool
+pass_lacks_semi_sync_replicas(const struct pass *p)
 {
 	const struct instance *in = p->primary.in;
 
@@ -397,7 +397,7 @@ is_rejoin_enabled(const struct pass *p, const struct subject *s)
 	const struct reconcile_policy *policy = &p->in->policy;
 
 	if (policy->rejoin ||
-	    (policy->rejoin_for_semi_sync && lacks_semi_sync_replicas(p)))
+	    (policy->rejoin_for_semi_sync && pass_lacks_semi_sync_replicas(p)))
 		return true;
 	/* An adoption is the operator's work, and may leave servers behind. */
 	if (p->tenure->cause == CAUSE_ADOPTION)
@@ -451,7 +451,7 @@ rule_rejoin(struct pass *p, const struct subject *s)
 	/* The attempt would fail, and keep the primary locked meanwhile. */
 	if (applier_blocks_repoint(s->in) &&
 	    (p->w->policy->keep_blockers || !s->in->semi_sync_replica_enabled ||
-		!lacks_semi_sync_replicas(p)))
+		!pass_lacks_semi_sync_replicas(p)))
 		return false;
 	/* The veto outlasts a restart of the daemon. rule_compare() lifts it.
 	 */
@@ -461,12 +461,12 @@ rule_rejoin(struct pass *p, const struct subject *s)
 	/* A rejoin locks the primary, and would delay its release from waiting.
 	 */
 	if (p->w->policy->durability.mode == DURABILITY_CONTINUE_ALONE &&
-	    lacks_semi_sync_replicas(p) &&
+	    pass_lacks_semi_sync_replicas(p) &&
 	    p->primary.in->semi_sync_source_status &&
 	    (p->checkpointing || pass_attempt(p, &p->primary)->running))
 		return false;
 	a = current_attempt(p, s);
-	if (lacks_semi_sync_replicas(p))
+	if (pass_lacks_semi_sync_replicas(p))
 		shorten_backoff(a, REJOIN_AGAIN_URGENT);
 	if (a->backoff[FOR_REJOIN].done ||
 	    pass_operate(p, s, FOR_REJOIN, "rejoin", p->primary.key) == NULL)
@@ -476,38 +476,9 @@ rule_rejoin(struct pass *p, const struct subject *s)
 	    "Rejoining %s as a replica of %s, unless it has diverged%s",
 	    s->name, p->primary.name,
 	    !p->in->policy.rejoin && p->in->policy.rejoin_for_semi_sync &&
-		    lacks_semi_sync_replicas(p)
+		    pass_lacks_semi_sync_replicas(p)
 		? ". The primary lacks semi-sync replicas (RejoinForSemiSync)"
 		: "");
-	return true;
-}
-
-/* A replica that was down during a switchover returns to its old source. */
-bool
-rule_complete_switchover(struct pass *p, const struct subject *s)
-{
-	const struct subject *source = pass_find(p, s->in->source_key);
-
-	if (!p->in->policy.rejoin_for_semi_sync || !pass_primary_writable(p) ||
-	    !lacks_semi_sync_replicas(p) || p->undecided ||
-	    rewind_of(p->c, p->primary.key) != NULL)
-		return false;
-	if (p->tenure->cause != CAUSE_SWITCHOVER || source == NULL ||
-	    !key_eq(source->key, p->tenure->predecessor) || source->seen)
-		return false;
-	if (!s->seen || s->row->role != ROLE_REPLICA || !s->in->read_only ||
-	    !analysis_failed_to_connect(s->in) ||
-	    pass_restraints(p, ACTIVITY_RESTART, s->key) != 0)
-		return false;
-	if (!ack_is_wanted(p->w, s->in, p->primary.in))
-		return false;
-	if (!pass_confirmed(p) ||
-	    pass_operate(p, s, FOR_REPOINT, "relocate", p->primary.key) == NULL)
-		return false;
-	pass_log(p, LOG_NOTICE,
-	    "Repointing %s from former primary %s, which is unreachable, to %s. "
-	    "The primary lacks semi-sync replicas (RejoinForSemiSync)",
-	    s->name, source->name, p->primary.name);
 	return true;
 }
 

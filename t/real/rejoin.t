@@ -152,7 +152,47 @@ sub leftover_test_channel {
 	return $s->write_row('a');
 }
 
+sub missed_switchover {
+	my ($s) = @_;
+	$s->begin(semi_sync => 1, boot_read_only => 1);
+	$s->api('begin-downtime/{c}/dba/patch');
+	$s->topology->stop('c');
+	$s->soon('c is unreachable', sub { !$s->api('instance/{c}')->{IsLastCheckValid} });
+	$s->client('graceful-master-takeover-auto', '-i', $s->addr('a'), '-d', $s->addr('b'));
+	$s->await_writable('b');
+	$s->start('c');
+	await_source($s, 'c', 'a');
+	$s->api('end-downtime/{c}');
+	await_source($s, 'c', 'b');
+	$s->soon('its tag is removed', sub { !@{ $s->api('tags/{c}') || [] } });
+
+	$s->api('relocate/{c}/{a}');
+	$s->topology->stop('c');
+	$s->soon('c is unreachable again', sub { !$s->api('instance/{c}')->{IsLastCheckValid} });
+	$s->start('c');
+	$s->await_probes(3);
+	return await_source($s, 'c', 'a');    # where the operator has put it
+}
+
+# /api/master sends no client to a primary that has restarted without committed transactions.
+sub rewound_primary_is_not_named {
+	my ($s) = @_;
+	$s->begin(boot_read_only => 1, RecoverMasterClusterFilters => []);
+	my $master = sub { return scalar $s->daemon->get('/api/master/id:1') };
+	$s->soon('a is named', sub { $master->()->{Key} });
+	$s->api('pause-cluster/id:1/dba/restore');
+	$s->sql($_, $s->topology->words($_)->{stop}) for qw(b c);
+	$s->erase('a');
+	$s->topology->stop('a');
+	$s->start('a');
+	$s->soon('check-writer rejects a',
+	    sub { ($s->daemon->get('/api/check-writer/id:1/' . $s->path('a')))[0] == 409 });
+	return like($master->()->{Message}, qr/restarted without committed transactions/, 'so does /api/master');
+}
+
 Scenario->run(
+	'a primary that has lost transactions is not named' => \&rewound_primary_is_not_named,
+	'a replica that missed a switchover is repointed' => \&missed_switchover,
 	'mysql 8.0: a semi-sync pair survives two failovers' => \&pair,
 	'mariadb: a semi-sync pair survives two failovers' => \&pair,
 
