@@ -170,6 +170,7 @@ struct session_arg {
 	uint32_t port;
 	addr_t owner; /* the instance actor */
 	enum session_purpose purpose;
+	bool for_password; /* it uses TLS if the server offers that */
 };
 
 /* A server's place: which cluster has it. */

@@ -384,7 +384,9 @@ try_once(const struct connect_options *o, bool tls,
 	    CLIENT_MULTI_STATEMENTS) != NULL;
 	trust_set(TRUST_AS_EVER);
 	*offers_tls = (m->server_capabilities & CLIENT_SSL) != 0;
-	lacks_tls = good && tls && mysql_get_ssl_cipher(m) == NULL;
+	if (good && o->tls == TLS_PREFERRED)
+		out->tls = mysql_get_ssl_cipher(m) != NULL;
+	lacks_tls = good && out->tls && mysql_get_ssl_cipher(m) == NULL;
 	if (good && !lacks_tls && o->own_session)
 		good = set_session(m);
 	end_watch(&attempt);
@@ -419,6 +421,59 @@ may_need_tls(unsigned errnum)
 	    errnum == SRV_DENIED_NO_PASSWORD || errnum == CR_AUTH_PLUGIN_ERR;
 }
 
+/* Plain text first, and TLS if the server may have refused only that. */
+static MYSQL *
+try_plain_first(const struct connect_options *o, struct connect_outcome *out)
+{
+	struct connect_outcome second = { 0 };
+	bool offers_tls;
+	MYSQL *m = try_once(o, false, out, &offers_tls);
+
+	if (m != NULL || !offers_tls || !may_need_tls(out->errnum))
+		return m;
+	attempt.connect_until_us = attempt.until_us;
+	m = try_once(o, true, &second, &offers_tls);
+	if (m == NULL && out->errnum == SRV_ACCESS_DENIED &&
+	    second.errnum == CR_SSL_CONNECTION_ERROR)
+		snprintf(out->text + strlen(out->text),
+		    sizeof out->text - strlen(out->text),
+		    ". Only if the account requires TLS, check %sSSLCAFile: "
+		    "%.100s", key_prefix(o), second.text);
+	/* Denied both times: the first answer is the plainer one. */
+	else if (m != NULL || second.errnum != out->errnum)
+		*out = second;
+	return m;
+}
+
+/*
+ * An unusable certificate must not prevent a failover, so each TLS error leads
+ * to the next weaker connection. No other error does: a denied login is not
+ * repeated, and a timeout exposes nothing.
+ */
+static MYSQL *
+try_tls_first(const struct connect_options *preferred,
+    struct connect_outcome *out)
+{
+	struct connect_options o = *preferred;
+	bool tls = true, offers_tls;
+	MYSQL *m;
+
+	o.verify = o.verify && given(o.ca_file);
+	while ((m = try_once(&o, tls, out, &offers_tls)) == NULL && tls &&
+	    out->errnum == CR_SSL_CONNECTION_ERROR && !attempt.expired) {
+		struct connect_outcome next = { 0 };
+
+		if (offers_tls)
+			snprintf(next.tls_error, sizeof next.tls_error, "%.*s",
+			    TLS_ERROR_MAX - 1, out->text);
+		*out = next;
+		tls = offers_tls && o.verify;
+		o.verify = false;
+		attempt.connect_until_us = attempt.until_us;
+	}
+	return m;
+}
+
 /* The last check before the library interprets the host; see topology/host.h. */
 static bool
 is_safe_address(const struct connect_options *o, struct connect_outcome *out)
@@ -443,7 +498,6 @@ connect_server(const struct connect_options *o, unsigned place,
 {
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
 	int64_t start = now_us();
-	struct connect_outcome second;
 	bool offers_tls;
 	MYSQL *m;
 
@@ -459,26 +513,30 @@ connect_server(const struct connect_options *o, unsigned place,
 		.place = place,
 		.watch = watch,
 	};
-	m = try_once(o, o->tls == TLS_ALWAYS, out, &offers_tls);
-	if (m == NULL && o->tls == TLS_WHEN_NEEDED && offers_tls &&
-	    may_need_tls(out->errnum)) {
-		memset(&second, 0, sizeof second);
-		attempt.connect_until_us = attempt.until_us;
-		m = try_once(o, true, &second, &offers_tls);
-		if (m == NULL && out->errnum == SRV_ACCESS_DENIED &&
-		    second.errnum == CR_SSL_CONNECTION_ERROR)
-			snprintf(out->text + strlen(out->text),
-			    sizeof out->text - strlen(out->text),
-			    ". Only if the account requires TLS, check %sSSLCAFile: "
-			    "%.100s", key_prefix(o), second.text);
-		/* Denied both times: the first answer is the plainer one. */
-		else if (m != NULL || second.errnum != out->errnum)
-			*out = second;
-	}
+	if (o->tls == TLS_PREFERRED)
+		m = try_tls_first(o, out);
+	else if (o->tls == TLS_WHEN_NEEDED)
+		m = try_plain_first(o, out);
+	else
+		m = try_once(o, o->tls == TLS_ALWAYS, out, &offers_tls);
 	if (m == NULL)
 		advise_on_certificate(out, o);
 	out->took = DUR_US(now_us() - start);
 	return m;
+}
+
+void
+connect_prefer_tls(struct connect_options *o)
+{
+	if (o->tls != TLS_ALWAYS)
+		o->tls = TLS_PREFERRED;
+}
+
+bool
+connect_declined_tls(struct st_mysql *m)
+{
+	return (m->server_capabilities & CLIENT_SSL) != 0 &&
+	    mysql_get_ssl_cipher(m) == NULL;
 }
 
 void

@@ -22,6 +22,11 @@ enum tls_mode {
 	TLS_NEVER,
 	TLS_WHEN_NEEDED, /* plain, and TLS where the server refuses that */
 	TLS_ALWAYS,	 /* and nothing else, whatever the server offers */
+	/*
+	 * For a connection that carries a password: the first that works of TLS
+	 * that is verified with ca_file, unverified TLS, and plain text.
+	 */
+	TLS_PREFERRED,
 };
 
 struct connect_options {
@@ -50,6 +55,8 @@ enum { PACKET_MAX = 16 << 20 };
  */
 enum { CONNECT_IDLE_STACK = 64 };
 
+enum { TLS_ERROR_MAX = 160 };
+
 struct connect_outcome {
 	enum err_code code;
 	unsigned errnum; /* of server or client library; 0 when none */
@@ -57,6 +64,8 @@ struct connect_outcome {
 	char text[ERR_TEXT_MAX];
 	bool tls;	 /* is encrypted; on error: it was tried with TLS */
 	bool lacks_tls;	 /* it failed because the server has no TLS */
+	/* Why TLS_PREFERRED had to do without verification or TLS; or "". */
+	char tls_error[TLS_ERROR_MAX];
 	dur_t took;
 };
 
@@ -74,6 +83,12 @@ struct connect_outcome {
  */
 struct st_mysql *connect_server(const struct connect_options *o,
     unsigned place, uint32_t watch, struct connect_outcome *out);
+
+/* Changes the options for a connection that will carry a password. */
+void connect_prefer_tls(struct connect_options *o);
+
+/* Whether the server offers TLS, and this connection does not use it. */
+bool connect_declined_tls(struct st_mysql *m);
 
 /*
  * Blocking calls of the library on this thread, which made the connection, end

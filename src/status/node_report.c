@@ -78,6 +78,23 @@ add_server_certificate(
 }
 
 static void
+add_password_exposure(
+    struct forecast *f, const struct world *w, const struct member *m)
+{
+	const struct preflight *p = preflight_of(w, m);
+
+	if (p == NULL || p->exposure == EXPOSURE_NONE)
+		return;
+	ADD(f, PASSWORD_EXPOSED, m->in->key,
+	    p->exposure == EXPOSURE_UNVERIFIED
+		? "has a certificate that cannot be verified, so the replication and clone passwords "
+		  "are encrypted, but a host that impersonates the server could read them: %s"
+		: "fails the TLS handshake, so operations send the replication and clone passwords "
+		  "in clear text: %s",
+	    p->tls_error);
+}
+
+static void
 add_clock(
     struct forecast *f, const char *node, dur_t ahead, const char *reference)
 {
@@ -271,8 +288,10 @@ nodes_add_conditions(struct forecast *f, const struct world *w,
 	}
 	for (size_t i = 1; i < nodes; i++)
 		add_differences(f, node, nodes, i);
-	for (size_t i = 0; i < w->n; i++)
+	for (size_t i = 0; i < w->n; i++) {
 		add_server_certificate(f, w, w->at[i]);
+		add_password_exposure(f, w, w->at[i]);
+	}
 	if (nodes > 0)
 		add_load_balancers(f, cluster, node, nodes);
 }

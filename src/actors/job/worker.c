@@ -104,7 +104,10 @@ task_connect(struct task *t, struct key server, size_t packet_max)
 	o.limit = DUR_US(o.connect_limit.us + LOGIN_LIMIT.us);
 	if (packet_max > 0)
 		o.packet_max = packet_max;
+	if (t->sends_password)
+		connect_prefer_tls(&o);
 	t->my = connect_server(&o, t->place, t->watch, &out);
+	connector_log_exposure(t->ctx, &o, &out);
 	if (t->my == NULL) {
 		err_set(&t->err, ERR_UNREACHABLE, "%s", out.text);
 		return false;
@@ -247,7 +250,10 @@ start_clone(struct task *t, const struct msg_worker_change *q)
 	struct text_table none;
 	struct err ignored = ERR_INIT;
 
-	if (expect(t, query_text(t, "SELECT @@global.read_only", QUERY_LIMIT),
+	/* MySQL does not mask the password of CLONE in its slow query log. */
+	if (task_query(
+		t, "SET SESSION min_examined_row_limit = 4294967295", &none) &&
+	    expect(t, query_text(t, "SELECT @@global.read_only", QUERY_LIMIT),
 		"1", "the server is writable") &&
 	    expect(t, READ_FIELD(t, executed), q->executed,
 		"the server has committed a transaction since its check") &&
@@ -268,6 +274,7 @@ change(struct task *t, const struct control_job *job,
 
 	pcur_init(&c, q->statements.data, q->statements.len);
 	n = pcur_array(&c);
+	t->sends_password = q->donor_port != 0;
 	if (!task_connect(t, job->server, 0) || !task_check_identity(t, job) ||
 	    !task_query(
 		t, "SET SESSION sql_mode = '', lock_wait_timeout = 3", &none))

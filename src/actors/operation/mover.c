@@ -226,10 +226,13 @@ make_sessions(struct mover *mv)
 static void
 next_stage(struct mover *mv, struct ctx *ctx, const struct run_order *order)
 {
+	size_t first_step = run_plan(mv->run)->steps;
+
 	open_world(mv, ctx);
 	run_stage(mv->run, order->ticket, &mv->world->board.world,
 	    act_now(ctx));
 	make_sessions(mv);
+	mover_prepare_tls(mv, ctx, first_step);
 	mover_lock_added(mv, ctx);
 }
 

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "actors/classes.h"
+#include "actors/session/spares.h"
 #include "base/mem.h"
 #include "config/conf.h"
 #include "plan/sql.h"
@@ -131,31 +132,79 @@ mover_on_probed(struct mover *mv, struct ctx *ctx, const struct msg *m)
 
 /* ---- a query ---- */
 
-addr_t
-mover_connect(struct mover *mv, struct ctx *ctx, unsigned server)
+static struct key
+address_of(const struct mover *mv, unsigned server)
 {
 	const struct member *facts = mover_facts(mv, server);
-	struct key at = run_plan(mv->run)->server[server].key;
-	struct session_arg arg = { .owner = act_self(ctx),
-		.purpose = SESSION_OPERATION };
 
-	if (facts != NULL && key_valid(facts->in->asked_key))
-		at = facts->in->asked_key;
+	return facts != NULL && key_valid(facts->in->asked_key) ?
+	    facts->in->asked_key : run_plan(mv->run)->server[server].key;
+}
+
+static addr_t
+spawn_session(struct mover *mv, struct ctx *ctx, unsigned server,
+    bool for_password)
+{
+	struct key at = address_of(mv, server);
+	struct session_arg arg = { .owner = act_self(ctx),
+		.purpose = SESSION_OPERATION, .for_password = for_password };
+
 	assert(strlen(at.host) < sizeof arg.host);
 	strcpy(arg.host, at.host);
 	arg.port = at.port;
 	return act_spawn(ctx, app_of(ctx)->session_class, &arg, HOME_ANY);
 }
 
-static struct mover_session *
-session_of(struct mover *mv, struct ctx *ctx, unsigned server)
+addr_t
+mover_connect(struct mover *mv, struct ctx *ctx, unsigned server)
 {
-	struct mover_session *s = &mv->session[server];
+	return spawn_session(mv, ctx, server, false);
+}
+
+/* Without configured credentials, a promoted MySQL server keeps its own. */
+void
+mover_prepare_tls(struct mover *mv, struct ctx *ctx, size_t first_step)
+{
+	const struct plan *p = run_plan(mv->run);
+
+	if (policy_has_credentials(mv->world->board.world.policy))
+		return;
+	for (size_t i = first_step; i < p->steps; i++) {
+		unsigned server = p->step[i].server;
+
+		if (p->step[i].verb == DO_RESET_REPLICA &&
+		    mv->session[server].declined_tls &&
+		    !sql_is_mariadb(mover_facts(mv, server)->in))
+			spares_prepare_for_password(ctx, address_of(mv, server));
+	}
+}
+
+static struct mover_session *
+session_of(struct mover *mv, struct ctx *ctx, const struct mover_ask *a)
+{
+	struct mover_session *s = &mv->session[a->server];
 
 	if (addr_is_none(s->actor))
 		*s = (struct mover_session){
-			.actor = mover_connect(mv, ctx, server) };
+			.actor = spawn_session(mv, ctx, a->server, a->secret) };
 	return s;
+}
+
+/*
+ * Most servers of an operation never get a password, so a session changes to TLS
+ * only for the first one. The lock of DO_LOCK_COMMITS would end with the old
+ * connection, so no plan sends a password to a server while it holds that lock.
+ */
+static void
+protect_password(struct mover *mv, struct ctx *ctx, const struct mover_ask *a)
+{
+	struct mover_session *s = &mv->session[a->server];
+
+	if (!a->secret || !s->declined_tls)
+		return;
+	act_send(ctx, s->actor, session_close);
+	*s = (struct mover_session){ .asked = s->asked,
+		.actor = spawn_session(mv, ctx, a->server, true) };
 }
 
 /*
@@ -184,9 +233,11 @@ login_limit(const struct mover *mv, struct ctx *ctx, unsigned server)
 static uint32_t
 send_text(struct mover *mv, struct ctx *ctx, struct mover_ask *a)
 {
-	struct mover_session *s = session_of(mv, ctx, a->server);
-	dur_t left, login = login_limit(mv, ctx, a->server);
+	struct mover_session *s = session_of(mv, ctx, a);
+	dur_t left, login;
 
+	protect_password(mv, ctx, a);
+	login = login_limit(mv, ctx, a->server);
 	mover_exclude_wait(mv, ctx, a, DUR_ZERO);
 	left = mono_sub(a->due, act_now(ctx));
 	a->sent = act_now(ctx);
@@ -240,7 +291,7 @@ send_held(struct mover *mv, struct ctx *ctx)
 static void
 send_or_wait(struct mover *mv, struct ctx *ctx, struct mover_ask *a)
 {
-	struct mover_session *s = session_of(mv, ctx, a->server);
+	struct mover_session *s = session_of(mv, ctx, a);
 	struct mover_ask **at = &mv->waiting;
 
 	if (!s->asked) {
@@ -302,6 +353,7 @@ on_stale(struct mover *mv, struct ctx *ctx, struct mover_ask *a,
 
 	s->known = true;
 	s->greeted = false;
+	s->declined_tls = r->declined_tls;
 	s->connection = 0;
 	s->generation = r->generation;
 	if (first) {

@@ -48,7 +48,7 @@ struct mover_ask {
 	struct watch watch; /* QUERY */
 	mono_t sent;	 /* QUERY, LOOK */
 	mono_t counted;	 /* up to then, mover_exclude_wait() has been applied */
-	bool secret;	 /* QUERY: not for logs */
+	bool secret;	 /* QUERY: as in struct run_order */
 	mono_t due; /* PAUSE; of others: by when */
 	char *text; /* QUERY: the statements; LOOK: another host's name */
 	struct mover_ask *next; /* PAUSE; QUERY that waits */
@@ -61,6 +61,7 @@ struct mover_session {
 	bool dialed; /* its first login has been requested */
 	bool known; /* generation is of a connection that we were told of */
 	bool greeted; /* that connection */
+	bool declined_tls; /* that connection must not carry a password */
 	bool asked; /* a statement is under way: one at a time */
 	uint64_t connection; /* plan/exec/watch.h */
 };
@@ -172,6 +173,8 @@ void mover_stay_sure(struct mover *mv, struct ctx *ctx);
 void mover_close(struct mover *mv, struct ctx *ctx);
 /* A session of its own with that server of the plan. */
 addr_t mover_connect(struct mover *mv, struct ctx *ctx, unsigned server);
+/* Begins the TLS logins that the steps from this index on will need. */
+void mover_prepare_tls(struct mover *mv, struct ctx *ctx, size_t first_step);
 /* The run's last probe of the server, or else what the plan knew; may be NULL. */
 const struct member *mover_facts(const struct mover *mv, unsigned server);
 /* Sets a timer; "what" selects its action in mover_on_tick(). */

@@ -256,7 +256,8 @@ check_server(struct check *c, struct checked_server *s)
 	check_transport(c, s, my);
 	check_fence(c, s, my);
 	check_writers(c, s, my);
-	if (s->is_candidate && c->replication)
+	my = check_tls(c, s, my, check_reads_password(c, s));
+	if (my != NULL && s->is_candidate && c->replication)
 		check_read_accounts(c, s, my);
 	if (s->was.booted.us != 0 &&
 	    s->now.account_changes > s->was.account_changes)

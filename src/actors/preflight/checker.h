@@ -46,6 +46,7 @@ struct checked_server {
 	const struct member *m;
 	struct preflight was, now;
 	bool logged_in;
+	bool offers_tls;
 	bool is_candidate; /* a direct replica of the primary */
 	bool is_primary;
 	bool may_lock;	      /* failed logins may lock an account */
@@ -88,6 +89,13 @@ const char *check_value(struct check *c, struct st_mysql *my, const char *sql);
 
 /* Logs in as the topology account. The caller drops the connection, if any. */
 struct st_mysql *check_login(struct check *c, struct checked_server *s);
+/*
+ * Replaces the connection by one with TLS if passwords are to be read, or if
+ * the test of the server's TLS is due. Returns the connection; NULL: the login
+ * failed.
+ */
+struct st_mysql *check_tls(struct check *c, struct checked_server *s,
+    struct st_mysql *my, bool reads_password);
 void
 check_name(struct check *c, struct checked_server *s, const char *report_host);
 void check_connection_limit(
@@ -104,6 +112,9 @@ void check_filter_settings(
     struct check *c, struct checked_server *s, struct st_mysql *my);
 bool check_disk_full(struct check *c, struct st_mysql *my);
 
+/* Whether check_read_accounts() gets a password from the server. */
+bool
+check_reads_password(const struct check *c, const struct checked_server *s);
 /* Adds the accounts of a candidate to c->account. It must be the last query. */
 void check_read_accounts(
     struct check *c, struct checked_server *s, struct st_mysql *my);

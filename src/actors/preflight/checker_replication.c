@@ -40,6 +40,21 @@ add_account(struct check *c, const struct instance *replica, const char *user,
 	return a.digest;
 }
 
+static bool
+has_stored_account(const struct instance *in)
+{
+	return !sql_is_mariadb(in) && in->replication_credentials_available &&
+	       !sql_is_locked(in);
+}
+
+bool
+check_reads_password(const struct check *c, const struct checked_server *s)
+{
+	return s->is_candidate && c->replication &&
+	       (has_stored_account(s->m->in) ||
+		   c->config->replication_credentials_query[0] != '\0');
+}
+
 static uint64_t
 read_stored_account(
     struct check *c, const struct instance *in, struct st_mysql *my)
@@ -47,8 +62,7 @@ read_stored_account(
 	struct buf sql = { 0 };
 	struct text_table t;
 
-	if (sql_is_mariadb(in) || !in->replication_credentials_available ||
-	    sql_is_locked(in))
+	if (!has_stored_account(in))
 		return 0;
 	buf_str(&sql,
 	    "SELECT User_name, User_password FROM mysql.slave_master_info WHERE Channel_name = ");
@@ -96,14 +110,17 @@ check_read_accounts(
 	const char *password = c->config->mysql_replication_password;
 	const struct instance *in = s->m->in;
 	struct preflight *p = &s->now;
+	/* Only an operation is worth a password in clear text. */
+	bool may_read = p->exposure != EXPOSURE_CLEAR_TEXT;
 
 	count_account_changes(c, p, my);
 	check_read_channel(c, s, my);
-	p->channel_account = read_stored_account(c, in, my);
+	p->channel_account = may_read ? read_stored_account(c, in, my) : 0;
 	p->channel_assumed = false;
 	p->rejoin_account = p->channel_account;
 	if (query[0] != '\0') {
-		struct text_table t = check_query(c, my, query);
+		struct text_table t = may_read ? check_query(c, my, query)
+					       : (struct text_table){ 0 };
 		bool found = t.rows > 0 && t.columns >= 2;
 
 		/* As in an operation, the last row counts. */
@@ -175,6 +192,29 @@ grants_replication(const struct text_table *grants)
 	return false;
 }
 
+/*
+ * A test login uses TLS even if the channel does not. Returns true, and sets
+ * the result, if the server would refuse that channel.
+ */
+static bool
+refuses_plain_channel(
+    struct check *c, struct st_mysql *my, struct login_result *l)
+{
+	const char *account =
+	    check_value(c, my, "SHOW CREATE USER CURRENT_USER()");
+
+	if (strcmp(check_value(c, my, "SELECT @@require_secure_transport"),
+		"1") == 0)
+		set_state(l, LOGIN_FAILED,
+		    "the server has require_secure_transport=ON, and the channel does not use TLS");
+	else if (strstr(account, " REQUIRE SSL") != NULL)
+		set_state(l, LOGIN_DENIED,
+		    "Access denied: the account has REQUIRE SSL, and the channel does not use TLS");
+	else
+		return false;
+	return true;
+}
+
 static void
 inspect_account(struct check *c, const struct checked_server *s,
     struct st_mysql *my, struct login_result *l)
@@ -223,8 +263,6 @@ try_account(struct check *c, const struct checked_server *s,
     const struct account *a, struct login_result *l)
 {
 	struct connect_options o = check_options(c, s);
-	bool raised_to_tls =
-	    !a->tls && c->config->mysql_topology_use_mutual_tls;
 	struct connect_outcome out;
 	struct st_mysql *my;
 
@@ -245,16 +283,21 @@ try_account(struct check *c, const struct checked_server *s,
 	o.password = a->password;
 	o.own_session = false;
 	o.cert_file = o.key_file = "";
-	o.tls = a->tls || raised_to_tls ? TLS_ALWAYS : TLS_NEVER;
+	if (a->tls || c->config->mysql_topology_use_mutual_tls)
+		o.tls = TLS_ALWAYS;
+	else
+		o.tls = s->offers_tls ? TLS_PREFERRED : TLS_NEVER;
 	/* The replica's CA file is on its own host. Ours is used, if we use it.
 	 */
-	o.verify &= s->now.needs_tls;
+	o.verify &=
+	    s->now.needs_tls || (s->offers_tls && o.ca_file[0] != '\0' &&
+				    s->now.exposure == EXPOSURE_NONE);
 	my = connect_server(&o, c->place, c->watch, &out);
 	l->account_changes = s->now.account_changes;
 	l->outdated = false;
 	if (my == NULL)
 		note_refusal(l, &out);
-	else
+	else if (a->tls || !out.tls || !refuses_plain_channel(c, my, l))
 		inspect_account(c, s, my, l);
 	connect_drop(my);
 }

@@ -8,12 +8,15 @@
 
 #include "actors/preflight/checker.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 #include <time.h>
 
 #include "base/mem.h"
 #include "plan/sql.h"
+
+#define TLS_TEST_PERIOD DUR_S(600)
 
 static const char *const words[] = { "TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3",
 	"uncompressed", "zlib", "zstd" };
@@ -94,6 +97,47 @@ read_certificate_expiry(struct check *c, struct st_mysql *my)
 	    strptime(t.cell[1], "%b %d %T %Y", &end) == NULL)
 		return (wall_t){ 0 };
 	return (wall_t){ DUR_S(timegm(&end)).us };
+}
+
+/* A handshake costs more than the rest of a check, so the test is rare. */
+static bool
+is_tls_test_due(const struct check *c, const struct checked_server *s)
+{
+	return c->requested || s->now.exposure != EXPOSURE_NONE ||
+	       s->was.config_version != c->config_version ||
+	       server_booted(s->m).us > s->now.tls_checked.us ||
+	       wall_sub(s->now.began, s->now.tls_checked).us >=
+		   TLS_TEST_PERIOD.us;
+}
+
+struct st_mysql *
+check_tls(struct check *c, struct checked_server *s, struct st_mysql *my,
+    bool reads_password)
+{
+	struct connect_options o = check_options(c, s);
+	struct preflight *p = &s->now;
+	struct connect_outcome out;
+
+	s->offers_tls = p->needs_tls || connect_declined_tls(my);
+	if (!connect_declined_tls(my)) {
+		p->exposure = EXPOSURE_NONE;
+		return my;
+	}
+	if (!reads_password && !is_tls_test_due(c, s))
+		return my;
+	connect_drop(my);
+	connect_prefer_tls(&o);
+	my = connect_server(&o, c->place, c->watch, &out);
+	if (my == NULL)
+		return NULL;
+	p->tls_checked = p->began;
+	snprintf(p->tls_error, sizeof p->tls_error, "%s", out.tls_error);
+	if (out.tls_error[0] == '\0')
+		p->exposure = EXPOSURE_NONE;
+	else
+		p->exposure =
+		    out.tls ? EXPOSURE_UNVERIFIED : EXPOSURE_CLEAR_TEXT;
+	return my;
 }
 
 void

@@ -67,6 +67,21 @@ connector_options(const struct config *c, struct key address, bool needs_tls)
 	};
 }
 
+void
+connector_log_exposure(struct ctx *ctx, const struct connect_options *o,
+    const struct connect_outcome *out)
+{
+	char name[KEY_TEXT_MAX];
+
+	if (out->code == ERR_NONE && out->tls_error[0] != '\0')
+		act_log(ctx, LOG_WARNING, "The connection to %s carries a "
+		    "password %s: %s. Correct the TLS settings of the server, or "
+		    "MySQLTopologySSLCAFile",
+		    key_text((struct key){ o->host, o->port }, name),
+		    out->tls ? "over unverified TLS" : "in clear text",
+		    out->tls_error);
+}
+
 static void
 on_dial_resolve(struct ctx *ctx, const struct msg *m)
 {
@@ -94,7 +109,10 @@ on_dial_run(struct connector *co, struct ctx *ctx, const struct msg *m)
 	uint32_t handle = 0;
 
 	o.limit = DUR_US(r->limit_us);
+	if (r->for_password)
+		connect_prefer_tls(&o);
 	my = greeting_log_in((int)r->fd, &o, co->arg.place, m->serial, &out);
+	connector_log_exposure(ctx, &o, &out);
 	shared_unref(shared);
 	if (my != NULL) {
 		handle = handle_put(my);
@@ -107,7 +125,8 @@ on_dial_run(struct connector *co, struct ctx *ctx, const struct msg *m)
 	}
 	act_answer(ctx, ask_of(m), dial_ran, .handle = handle,
 	    .code = out.code, .errnum = out.errnum, .error = out.text,
-	    .tls = out.tls, .dial_failure = out.failure);
+	    .tls = out.tls && o.tls != TLS_PREFERRED,
+	    .dial_failure = out.failure);
 }
 
 static void

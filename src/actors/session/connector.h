@@ -5,6 +5,7 @@
 #ifndef ORC_ACTORS_SESSION_CONNECTOR_H
 #define ORC_ACTORS_SESSION_CONNECTOR_H
 
+#include "actors/app.h"
 #include "config/conf.h"
 #include "mysql/connect.h"
 #include "topology/key.h"
@@ -19,5 +20,9 @@ struct connector_arg {
  */
 struct connect_options connector_options(const struct config *c, struct key address,
     bool needs_tls);
+
+/* Warns if a connection with TLS_PREFERRED has less protection than it should. */
+void connector_log_exposure(struct ctx *ctx, const struct connect_options *o,
+    const struct connect_outcome *out);
 
 #endif

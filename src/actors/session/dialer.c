@@ -63,7 +63,7 @@ struct attempt {
 	char host[KEY_HOST_MAX + 1];
 	uint32_t port;
 	enum rank rank;
-	bool tls, hung, in_window;
+	bool tls, for_password, hung, in_window;
 	dur_t round_trip;
 	dur_t limit;	      /* of a stage */
 	dur_t connect_limit;  /* MySQLConnectTimeoutSeconds */
@@ -231,7 +231,8 @@ occupy_line(
 	}
 	l->serial = act_request(ctx, l->connector, dial_run, limit,
 	    .host = a->host, .port = a->port, .limit_us = limit.us,
-	    .tls = a->tls, .fd = (uint32_t)a->greeting.fd);
+	    .tls = a->tls, .for_password = a->for_password,
+	    .fd = (uint32_t)a->greeting.fd);
 	a->greeting.fd = -1;
 }
 
@@ -446,6 +447,7 @@ on_dial(struct dialer *d, struct ctx *ctx, const struct msg *m)
 	*a = (struct attempt){ .ask = ask_of(m),
 		.port = r->port,
 		.tls = r->tls,
+		.for_password = r->for_password,
 		.hung = r->hung,
 		.limit = DUR_US(r->limit_us),
 		.connect_limit =

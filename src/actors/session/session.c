@@ -39,6 +39,7 @@
 #include "base/mem.h"
 #include "config/conf.h"
 #include "mysql/conn.h"
+#include "mysql/connect.h"
 #include "mysql/handles.h"
 #include "topology/network_limits.h"
 
@@ -138,7 +139,9 @@ answer_error(struct session *s, struct ctx *ctx, enum err_code code,
 static void
 answer_stale(struct session *s, struct ctx *ctx)
 {
-	answer(s, ctx, &(struct msg_session_reply){ .stale = true });
+	answer(s, ctx, &(struct msg_session_reply){ .stale = true,
+	    .declined_tls = !s->arg.for_password && s->conn.m != NULL &&
+		connect_declined_tls(s->conn.m) });
 }
 
 /* ---- the connection ---- */
@@ -186,6 +189,7 @@ dial(struct session *s, struct ctx *ctx)
 	    app_of(ctx)->spares : app_of(ctx)->dialer, dial, left,
 	    .host = s->arg.host, .port = s->arg.port, .limit_us = left.us,
 	    .tls = s->tls, .hung = s->hung > 0, .purpose = s->arg.purpose,
+	    .for_password = s->arg.for_password,
 	    .quick = s->hung % PATIENT_EVERY != 0);
 }
 

@@ -29,7 +29,7 @@ struct connection {
 	    serial; /* of the request to the dialer; 0 once it is answered */
 	uint32_t handle; /* 0: the login failed, and is not repeated before it
 			    expires */
-	bool tls;
+	bool tls, for_password;
 	mono_t expires;
 	bool claimed; /* a session waits for it */
 	struct ask session;
@@ -54,11 +54,20 @@ spares_prepare(struct ctx *ctx, const struct member *server)
 		    .host = address.host, .port = address.port);
 }
 
+void
+spares_prepare_for_password(struct ctx *ctx, struct key address)
+{
+	if (!addr_is_none(app_of(ctx)->spares))
+		act_send(ctx, app_of(ctx)->spares, spare_wanted,
+		    .host = address.host, .port = address.port,
+		    .for_password = true);
+}
+
 static struct connection *
-find_spare(const struct spares *s, struct key address)
+find_spare(const struct spares *s, struct key address, bool for_password)
 {
 	for (struct connection *c = s->all; c != NULL; c = c->next)
-		if (!c->claimed &&
+		if (!c->claimed && c->for_password == for_password &&
 		    key_eq((struct key){ c->host, c->port }, address))
 			return c;
 	return NULL;
@@ -72,6 +81,7 @@ open_connection(
 
 	snprintf(c->host, sizeof c->host, "%s", request->host);
 	c->port = request->port;
+	c->for_password = request->for_password;
 	msg_pack_dial(act_body(ctx), request);
 	c->serial = act_ask(
 	    ctx, app_of(ctx)->dialer, MSG_dial, DUR_US(request->limit_us));
@@ -96,11 +106,13 @@ on_spare_wanted(
 
 	DL_COUNT(s->all, c, count);
 	if (count < app_of(ctx)->connectors / 2 &&
-	    find_spare(s, (struct key){ m->host, m->port }) == NULL)
+	    find_spare(s, (struct key){ m->host, m->port }, m->for_password) ==
+		NULL)
 		open_connection(s, ctx,
 		    &(struct msg_dial){ .host = m->host,
 			.port = m->port,
 			.purpose = SESSION_OPERATION,
+			.for_password = m->for_password,
 			.limit_us = LOGIN_LIMIT.us });
 }
 
@@ -112,7 +124,8 @@ on_dial(struct spares *s, struct ctx *ctx, const struct msg *m)
 	struct connection *c =
 	    request->tls
 		? NULL
-		: find_spare(s, (struct key){ request->host, request->port });
+		: find_spare(s, (struct key){ request->host, request->port },
+		      request->for_password);
 
 	if (c == NULL || (c->serial == 0 && c->handle == 0))
 		c = open_connection(s, ctx, request);

@@ -12,4 +12,7 @@
 /* Does nothing on a follower, or if the server is nearby or unreachable. */
 void spares_prepare(struct ctx *ctx, const struct member *server);
 
+/* Opens one for a session with for_password, at any distance. */
+void spares_prepare_for_password(struct ctx *ctx, struct key address);
+
 #endif

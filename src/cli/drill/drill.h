@@ -29,7 +29,7 @@ enum drill_status {
 struct drill_options {
 	struct keys addresses;
 	const char *user, *password, *schema;
-	const char *ca_file; /* "": TLS only if the server requires it */
+	const char *ca_file; /* "": unverified TLS, if the server offers it */
 	const char *cluster; /* to switch over and back; "": none */
 	unsigned rate, clients;
 	dur_t duration, timeout;

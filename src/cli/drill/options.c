@@ -31,7 +31,7 @@ drill_help(void)
 "  -defaults-file FILE  user, password and ssl-ca from [client]; otherwise\n"
 "                       the password is $MYSQL_PWD, or is asked for\n"
 "  -ssl-ca FILE         use TLS, and verify the server with this CA; without\n"
-"                       it, TLS is used unverified, if the server requires it\n"
+"                       it, TLS is used unverified, if the server offers it\n"
 "  -schema NAME         an existing schema for the table\n"
 "  -rate N              commits a second of all clients; default: 100\n"
 "  -clients N           default: 4\n"
@@ -76,6 +76,21 @@ read_seconds(dur_t *time, const char *text, struct err *err)
 }
 
 static enum err_code
+read_option_file(struct drill *d, const char *path, struct credentials *file,
+    struct err *err)
+{
+	if (option_file_read(file, &d->arena, path, err) != ERR_NONE)
+		return err->code;
+	if (file->user == NULL && file->password == NULL &&
+	    file->ssl_ca == NULL)
+		fprintf(stderr,
+		    "drill: warning: %s sets neither user nor password in the group [client]. "
+		    "Check the group name, and that lines end with LF or CRLF\n",
+		    path);
+	return ERR_NONE;
+}
+
+static enum err_code
 read_flag(struct drill *d, int flag, const char *value,
     struct credentials *file, struct err *err)
 {
@@ -83,7 +98,7 @@ read_flag(struct drill *d, int flag, const char *value,
 
 	switch (flag) {
 	case 'u': o->user = value; break;
-	case 'f': return option_file_read(file, &d->arena, value, err);
+	case 'f': return read_option_file(d, value, file, err);
 	case 'a': o->ca_file = value; break;
 	case 's': o->schema = value; break;
 	case 'r': return read_count(&o->rate, value, RATE_MAX, err);
@@ -143,6 +158,10 @@ complete(struct drill *d, const struct credentials *file, struct err *err)
 {
 	struct drill_options *o = &d->options;
 
+	if (o->user == NULL && file->user_warning != NULL)
+		fprintf(stderr, "drill: warning: %s\n", file->user_warning);
+	if (file->password_warning != NULL)
+		fprintf(stderr, "drill: warning: %s\n", file->password_warning);
 	if (o->user == NULL)
 		o->user = file->user;
 	if (o->user == NULL || o->schema == NULL)

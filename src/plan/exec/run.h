@@ -63,7 +63,7 @@ struct run_order {
 	mono_t given;
 	struct bin kept;
 	bool rollback; /* RUN_AUTHORIZE: the run itself had set read_only */
-	bool secret; /* text holds a password: not for logs */
+	bool secret; /* the text or its result has a password: TLS, and no log */
 };
 
 struct run_reply {

@@ -725,7 +725,7 @@ read_credentials(struct lane *l, unsigned from)
 	struct buf b;
 
 	if (query != NULL && query[0] != '\0') {
-		lane_query(l, from, query, lane_left(l), false,
+		lane_query(l, from, query, lane_left(l), true,
 		    on_credentials_read);
 		return;
 	}
@@ -745,7 +745,7 @@ read_credentials(struct lane *l, unsigned from)
 	}
 	buf_init(&b);
 	sql_read_credentials(&b, in);
-	lane_query(l, from, buf_text(&b), lane_left(l), false,
+	lane_query(l, from, buf_text(&b), lane_left(l), true,
 	    on_credentials_read);
 	buf_fini(&b);
 }

@@ -513,7 +513,7 @@ begin_copy_import(struct lane *l)
 		buf_printf(&b, NEXT "%s", query);
 	}
 	lane_query(
-	    l, s->to, buf_text(&b), lane_left(l), false, on_read_for_copy);
+	    l, s->to, buf_text(&b), lane_left(l), true, on_read_for_copy);
 	buf_fini(&b);
 }
 

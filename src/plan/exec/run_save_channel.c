@@ -94,7 +94,7 @@ on_options_read(struct lane *l)
 	}
 	sql_read_credentials(&b, server_of(l));
 	lane_query(
-	    l, l->server, buf_text(&b), READ_LIMIT, false, on_credentials_read);
+	    l, l->server, buf_text(&b), READ_LIMIT, true, on_credentials_read);
 	buf_fini(&b);
 }
 

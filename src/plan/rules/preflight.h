@@ -48,6 +48,16 @@ enum channel_evidence {
 
 enum name_state { NAME_UNTRIED, NAME_WORKS, NAME_FAILS };
 
+/* What protects a password on its way to a server that offers TLS. */
+enum password_exposure {
+	EXPOSURE_NONE,
+	EXPOSURE_UNVERIFIED, /* TLS, but the configured CA rejects the
+				certificate */
+	EXPOSURE_CLEAR_TEXT, /* the TLS handshake fails */
+};
+
+enum { PREFLIGHT_TLS_ERROR_MAX = 160 };
+
 /* Sets of bits; 0: unknown, or not restricted. */
 struct protocol_options {
 	unsigned tls_versions, compression;
@@ -72,6 +82,11 @@ struct preflight {
 
 	/* Of the server's own certificate; unset if unknown or not verified. */
 	wall_t certificate_expires;
+
+	/* By the last TLS login, at tls_checked; tls_error is the cause. */
+	enum password_exposure exposure;
+	wall_t tls_checked;
+	char tls_error[PREFLIGHT_TLS_ERROR_MAX];
 
 	/* MariaDB: the entries of writer[], and those that did not fit. */
 	unsigned writers, unlisted_writers;
