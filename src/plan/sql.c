@@ -398,6 +398,24 @@ option(struct buf *b, const char *word, const char *name, const char *value)
 	sql_quote(b, value);
 }
 
+/*
+ * MariaDB's audit plugin masks a password only up to a doubled quote, so this
+ * uses backslashes. sql_session() has turned off NO_BACKSLASH_ESCAPES.
+ */
+static void
+password_option(struct buf *b, const char *word, const char *password)
+{
+	if (password == NULL || password[0] == '\0')
+		return;
+	buf_printf(b, ", %s_PASSWORD = '", word);
+	for (; *password != '\0'; password++) {
+		if (*password == '\'' || *password == '\\')
+			buf_chr(b, '\\');
+		buf_chr(b, *password);
+	}
+	buf_chr(b, '\'');
+}
+
 /* Without TLS a password is sent only to who has shown its public key. */
 static void
 public_key(struct buf *b, const struct instance *in, const char *word,
@@ -485,7 +503,7 @@ sql_credentials(struct buf *b, const struct instance *in,
 
 	buf_printf(b, "%s_USER = ", word);
 	sql_quote(b, a->user);
-	option(b, word, "PASSWORD", a->password);
+	password_option(b, word, a->password);
 	option(b, word, "SSL_CA", ca);
 	option(b, word, "SSL_CERT", cert);
 	option(b, word, "SSL_KEY", key);

@@ -44,14 +44,50 @@ has_change(const char *text)
 	       strstr(text, "\n;\nCHANGE MASTER ") != NULL;
 }
 
+/*
+ * Finds a statement of sql_credentials() that has a password. Returns its
+ * start, and sets *length to that of the part before the password; NULL: there
+ * is none.
+ */
+static const char *
+find_password_change(const char *text, int *length)
+{
+	static const char password[] = ", MASTER_PASSWORD = ", next[] = "\n;\n";
+	const char *statement = text;
+	bool quoted = false;
+
+	/* Before the password, a quote inside a string is doubled. */
+	for (const char *p = text; *p != '\0'; p++) {
+		quoted ^= *p == '\'';
+		if (!quoted && strncmp(p, next, strlen(next)) == 0)
+			statement = p + strlen(next);
+		if (!quoted && strncmp(p, password, strlen(password)) == 0) {
+			*length = (int)(p - statement);
+			return statement;
+		}
+	}
+	return NULL;
+}
+
 const char *
 durable_channel_text(
     const struct instance *in, const char *text, struct arena *a)
 {
 	bool resets = strcmp(text, "RESET SLAVE ALL") == 0;
+	const char *change;
+	int length;
 
 	if (!sql_is_mariadb(in) || !(resets || has_change(text)))
 		return text;
+	/*
+	 * The audit plugin masks a password only in a statement that begins
+	 * with CHANGE MASTER. The block follows, and only sets the user again.
+	 */
+	change = find_password_change(text, &length);
+	if (change != NULL)
+		return arena_printf(a,
+		    "%s\n;\n" BEGIN_FLUSHING "%.*s\n; " END_FLUSHING, text,
+		    length, change);
 	return arena_printf(a, BEGIN_FLUSHING "%s\n; %s" END_FLUSHING, text,
 	    resets ? OVERWRITE_FILES : "");
 }

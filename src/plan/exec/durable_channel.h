@@ -27,7 +27,8 @@
 
 /*
  * What to send for a statement or batch, so that its change of a replication
- * channel is on disk when it returns: the text itself, or a block in "a".
+ * channel is on disk when it returns: the text itself, or a block in "a". A
+ * statement with a password must be the last of its batch.
  */
 const char *durable_channel_text(
     const struct instance *in, const char *text, struct arena *a);
