@@ -114,6 +114,9 @@ read_login(struct setup *s, const struct flags *f, struct err *err)
 		return err->code;
 	s->user =
 	    file.user != NULL && !flags_given(f, "user") ? file.user : f->user;
+	s->ca_file = file.ssl_ca != NULL
+			 ? file.ssl_ca
+			 : setup_previous(s, CFG_mysql_topology_ssl_ca_file);
 	s->password =
 	    file.password != NULL ? file.password : environment("MYSQL_PWD");
 	if (s->password == NULL && isatty(STDIN_FILENO))

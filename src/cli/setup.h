@@ -52,6 +52,7 @@ struct setup {
 	struct arena arena;
 	const struct flags *flags;
 	const char *user, *password; /* of the administrator */
+	const char *ca_file;	     /* verifies the servers; NULL: none */
 	const char *account_host;
 	const char *file; /* -file; "": none */
 	struct setup_server *server;

@@ -5,6 +5,7 @@
 #include "cli/setup.h"
 
 #include <stdlib.h>
+#include <openssl/sha.h>
 #include <string.h>
 
 #include "base/digest.h"
@@ -90,8 +91,9 @@ setup_quote(struct setup *s, const char *text)
 	const char *result;
 
 	for (; *text != '\0'; text++) {
+		/* MariaDB's audit plugin stops masking at a doubled quote. */
 		if (*text == '\'' || (*text == '\\' && escapes))
-			buf_chr(&quoted, *text);
+			buf_chr(&quoted, escapes ? '\\' : '\'');
 		buf_chr(&quoted, *text);
 	}
 	result = arena_printf(&s->arena, "'%s'", buf_text(&quoted));
@@ -107,6 +109,37 @@ account_name(struct setup *s, const struct setup_account *a, size_t i)
 		s, a->hosts.rows > 0 ? a->hosts.cell[i] : s->account_host));
 }
 
+/*
+ * What follows IDENTIFIED BY. MariaDB writes that to its binary log and general
+ * log unchanged, so it gets the hash, unless a validation plugin would refuse
+ * that.
+ */
+static const char *
+password_clause(struct setup *s, const char *password)
+{
+	const struct setup_server *server =
+	    s->primary != NULL ? s->primary : s->server;
+	unsigned char once[SHA_DIGEST_LENGTH], twice[SHA_DIGEST_LENGTH];
+	struct err err = ERR_INIT;
+	struct text_table plugins;
+	struct buf clause = { 0 };
+
+	if (!server->is_mariadb || password[0] == '\0' ||
+	    setup_query(s, server,
+		"SELECT 1 FROM information_schema.plugins WHERE "
+		"plugin_type = 'PASSWORD VALIDATION' AND plugin_status = 'ACTIVE'",
+		&plugins, &err) != ERR_NONE ||
+	    plugins.rows > 0)
+		return setup_quote(s, password);
+	SHA1((const unsigned char *)password, strlen(password), once);
+	SHA1(once, sizeof once, twice);
+	buf_str(&clause, "PASSWORD '*");
+	for (size_t i = 0; i < sizeof twice; i++)
+		buf_printf(&clause, "%02X", twice[i]);
+	buf_chr(&clause, '\'');
+	return arena_take_text(&s->arena, &clause);
+}
+
 /* IF NOT EXISTS keeps replication running where a replica has the account. */
 static void
 create_user(struct setup *s, const struct setup_account *a, struct buf *out)
@@ -114,7 +147,7 @@ create_user(struct setup *s, const struct setup_account *a, struct buf *out)
 	if (a->hosts.rows == 0)
 		buf_printf(out,
 		    "CREATE USER IF NOT EXISTS %s IDENTIFIED BY %s;\n",
-		    account_name(s, a, 0), setup_quote(s, a->password));
+		    account_name(s, a, 0), password_clause(s, a->password));
 }
 
 static void

@@ -13,9 +13,9 @@
 
 enum { CONNECT_SECONDS = 5, QUERY_SECONDS = 30 };
 
-struct st_mysql *
-setup_connect(struct key key, const char *user, const char *password,
-    struct connect_outcome *outcome)
+static struct st_mysql *
+connect_with_ca(struct key key, const char *user, const char *password,
+    const char *ca_file, struct connect_outcome *outcome)
 {
 	const struct connect_options options = { .host = key.host,
 		.port = key.port,
@@ -23,8 +23,9 @@ setup_connect(struct key key, const char *user, const char *password,
 		.password = password,
 		.connect_limit = DUR_S(CONNECT_SECONDS),
 		.limit = DUR_S(QUERY_SECONDS),
-		.tls = TLS_WHEN_NEEDED,
-		.ca_file = "",
+		.tls = TLS_PREFERRED,
+		.verify = true,
+		.ca_file = ca_file,
 		.cert_file = "",
 		.key_file = "",
 		.own_session = true };
@@ -35,6 +36,13 @@ setup_connect(struct key key, const char *user, const char *password,
 	if (advice != NULL)
 		*advice = '\0';
 	return connection;
+}
+
+struct st_mysql *
+setup_connect(struct key key, const char *user, const char *password,
+    struct connect_outcome *outcome)
+{
+	return connect_with_ca(key, user, password, "", outcome);
 }
 
 void
@@ -130,6 +138,25 @@ has_default_relay_log(struct setup *s, const struct setup_server *server)
 	       found.rows > 0;
 }
 
+/* Whether the server would refuse polls without TLS. */
+static bool
+requires_tls(struct setup *s, const struct setup_server *server)
+{
+	const char *user = setup_previous(s, CFG_mysql_topology_user);
+	struct err ignored = ERR_INIT;
+	struct text_table t;
+
+	if (setup_has_value(server, "require_secure_transport", "ON"))
+		return true;
+	setup_query(s, server,
+	    "SELECT user FROM mysql.user WHERE ssl_type <> ''", &t, &ignored);
+	for (size_t i = 0; i < t.rows; i++)
+		if (strcmp(t.cell[i], user != NULL ? user : "orchestrator") ==
+		    0)
+			return true;
+	return false;
+}
+
 static enum err_code
 read_server(struct setup *s, struct setup_server *server, struct err *err)
 {
@@ -200,7 +227,8 @@ visit(struct setup *s, struct key key, struct err *err)
 		    SETUP_SERVERS_MAX);
 		return NULL;
 	}
-	server.connection = setup_connect(key, s->user, s->password, &outcome);
+	server.connection =
+	    connect_with_ca(key, s->user, s->password, s->ca_file, &outcome);
 	if (server.connection == NULL) {
 		err_set(err, outcome.code, "cannot log in to %s: %s",
 		    setup_name(s, key), outcome.text);
@@ -210,7 +238,14 @@ visit(struct setup *s, struct key key, struct err *err)
 		connect_drop(server.connection);
 		return NULL;
 	}
-	s->needs_tls |= outcome.tls;
+	if (outcome.tls_error[0] != '\0')
+		text_line(&s->warnings,
+		    "The connection to %s carries passwords %s: %s. "
+		    "Correct the TLS settings of the server, or the CA file",
+		    setup_name(s, key),
+		    outcome.tls ? "over unverified TLS" : "in clear text",
+		    outcome.tls_error);
+	s->needs_tls |= requires_tls(s, &server);
 	for (size_t i = 0; i < s->servers; i++)
 		if (is_same_server(&s->server[i], &server)) {
 			connect_drop(server.connection);
