@@ -211,6 +211,7 @@ my %ELSEWHERE = (
 	'node-forwarding' => 't/group/forwarding.t',
 	(map { $_ => 't/real/nodes.t' } qw(node-unreachable node-login node-network node-settings certificate-expiry clock-skew)),
 	'server-certificate-expiry' => 't/real/certificates.t',
+	'password-exposed' => 't/real/passwords.t',
 	'slow-failover' => 't/fleet/published.t',
 	'backend-unwritable' => 't/real/stored.t',
 	'webhook-failed' => 't/fleet/webhooks.t',
