@@ -21,6 +21,7 @@
 #	host=127.0.0.2	address to listen on; default 127.0.0.1
 #	port=N		default: a free one
 #	disk=DIR	its data are in there (Disk.pm)
+#	template=DIR	a data directory to copy, in place of the stock one
 #	connect_retry=N	seconds between a replica's attempts to connect; default 60
 #	anything=value	given to the server as --anything=value
 #	report_host=	(empty) leaves report_host and report_port out
@@ -534,7 +535,7 @@ sub prepare {
 			$data = "$n->{disk}/$name";
 			symlink $data, "$self->{dir}/$name" or die "topology: $!\n";
 		}
-		copy_tree(template(@$n{qw(flavour version)}), $data);
+		copy_tree(delete $n->{template} // template(@$n{qw(flavour version)}), $data);
 	}
 	$self->certificates if grep { $self->node($_)->{tls} } $self->names;
 }
@@ -602,7 +603,9 @@ my %OURS = map { $_ => 1 } qw(name flavour host port server_id socket log
 sub server_command {
 	my ($self, $n) = @_;
 	my $data = "$self->{dir}/$n->{name}";
-	my @c = (binary($n->{flavour}, $n->{version}), '--no-defaults',
+	# With --no-defaults, MySQL would also ignore its persisted variables.
+	my @c = (binary($n->{flavour}, $n->{version}),
+	    $n->{flavour} eq 'mysql' ? '--defaults-file=/dev/null' : '--no-defaults',
 	    as_user(), @SMALL, "--datadir=$data", "--socket=$n->{socket}",
 	    "--pid-file=$data.server-pid", "--port=$n->{port}",
 	    "--tmpdir=$data.tmp",
