@@ -415,7 +415,7 @@ turn_has_privilege(struct turn *t, unsigned which, const char *privilege)
 	else
 		sql = arena_printf(t->a,
 		    "SELECT ON performance_schema.* TO %s; "
-		    "GRANT CLONE_ADMIN, BACKUP_ADMIN, REFERENCES, EVENT",
+		    "GRANT PERSIST_RO_VARIABLES_ADMIN, CLONE_ADMIN, BACKUP_ADMIN, REFERENCES, EVENT",
 		    account);
 	return turn_fail(t,
 	    "The topology account lacks %s on %s. Run on the primary (if the server does not replicate, "
@@ -738,8 +738,7 @@ job_decide(const struct job_input *in, struct job_decision *out)
 		step->run(&t);
 	if (has_moved_on(&t) || (step->flags & HIDDEN))
 		return;
-	/* The only statement after a cancellation is the one that ends a clone.
-	 */
+	/* The only statements after a cancellation end a clone. */
 	if (canceled && out->action != JOB_SQL)
 		turn_fail(&t, "Canceled by %s", in->job->canceled_by);
 	else if (!(step->flags & UNLIMITED) &&

@@ -9,6 +9,7 @@
 #include "analysis/note.h"
 #include "control/ack_set.h"
 #include "plan/sql.h"
+#include "job/doublewrite.h"
 #include "job/job_turn.h"
 
 /* A failed job waits this long for a chance to start replication again. */
@@ -227,6 +228,19 @@ has_probed_replicas(const struct turn *t, struct key source)
 	return true;
 }
 
+/* No variable shows --no-defaults, so the checks cannot refuse such a server. */
+static void
+succeed_rebuild(struct turn *t)
+{
+	turn_succeed(t);
+	if (strcmp(t->job->clone_mark, DOUBLEWRITE_STALE_MARK) == 0)
+		t->job->message = arena_printf(t->a,
+		    "%s ignores persisted variables, as with --no-defaults, and has kept its old "
+		    "doublewrite files. A crash could corrupt it. Shut it down cleanly, "
+		    "delete its files #ib_*.dblwr, and start it",
+		    t->name);
+}
+
 static void
 finish_rebuild(struct turn *t)
 {
@@ -245,7 +259,7 @@ finish_rebuild(struct turn *t)
 		     !has_probed_replicas(t, t->record->primary)))
 		turn_wait(t, "Checking the other replicas");
 	else
-		turn_succeed(t);
+		succeed_rebuild(t);
 }
 
 static void

@@ -11,6 +11,7 @@
 #include "plan/rules/preflight.h"
 #include "plan/rules/surplus.h"
 #include "plan/sql.h"
+#include "job/doublewrite.h"
 #include "job/extra.h"
 #include "control/feature.h"
 #include "job/job_turn.h"
@@ -464,6 +465,24 @@ warn_of_plugin(struct turn *t)
 	}
 }
 
+/* See doublewrite.h. */
+static bool
+check_doublewrite(struct turn *t)
+{
+	const struct job_report *server = &t->in->report[REPORT_SERVER];
+
+	if (!doublewrite_has_files(server))
+		return true;
+	if (VIOLATED("loads_persisted", is_true(server->ignores_persisted)))
+		return turn_fail(t,
+		    "%s has persisted_globals_load=OFF, so it would keep its old doublewrite files, "
+		    "and a crash after the clone could corrupt it. "
+		    "Remove that option from its my.cnf, and restart it",
+		    t->name);
+	return turn_has_privilege(
+	    t, REPORT_SERVER, "PERSIST_RO_VARIABLES_ADMIN");
+}
+
 static bool
 check_clone(struct turn *t)
 {
@@ -475,7 +494,7 @@ check_clone(struct turn *t)
 	    (!t->in->policy.donor_account &&
 		!turn_has_privilege(t, REPORT_DONOR, "BACKUP_ADMIN")) ||
 	    !turn_has_privilege(t, REPORT_DONOR, "REFERENCES") ||
-	    !check_settings(t))
+	    !check_doublewrite(t) || !check_settings(t))
 		return false;
 	if (VIOLATED("clone_status",
 		server->clone == NULL || server->progress == NULL))

@@ -9,6 +9,7 @@
 
 #include "plan/rules/preflight.h"
 #include "plan/sql.h"
+#include "job/doublewrite.h"
 #include "job/extra.h"
 #include "control/feature.h"
 #include "job/job_turn.h"
@@ -16,6 +17,7 @@
 enum { COPY_ATTEMPTS = 3, ERROR_CLONE_DISK_SPACE = 3873 };
 
 #define HOOK_KEY "RebuildProcesses"
+#define KEEP_DOUBLEWRITE "SET PERSIST_ONLY innodb_doublewrite_dir"
 /* MySQL closes its port before it exits, and a supervisor may then start it. */
 #define EXIT_TIME DUR_S(3)
 #define START_AGAIN DUR_S(15)
@@ -559,6 +561,7 @@ copy_by_hook(struct turn *t)
 static void
 start_clone(struct turn *t)
 {
+	const struct job_report *server = &t->in->report[REPORT_SERVER];
 	const struct member *donor = find_donor(t);
 	struct buf address = { 0 };
 	struct key key;
@@ -583,9 +586,13 @@ start_clone(struct turn *t)
 		turn_statement(t,
 		    "SET GLOBAL clone_max_data_bandwidth = %" PRIu64,
 		    t->job->bandwidth);
+	if (doublewrite_has_files(server))
+		turn_statement(t, "%s",
+		    doublewrite_new_directory_statement(
+			server, t->job->id, t->w->now, t->a));
 	turn_statement(t, "SET GLOBAL super_read_only = OFF");
 	buf_fini(&address);
-	t->out->executed = t->in->report[REPORT_SERVER].executed;
+	t->out->executed = server->executed;
 	t->out->tls = t->in->policy.tls || donor->in->allow_tls;
 	turn_act(t, JOB_CLONE, "CLONE", key);
 }
@@ -679,6 +686,11 @@ copy_by_clone(struct turn *t)
 	const struct job_result *sent = turn_result(t, "CLONE");
 	struct clone_status s = clone_status(t);
 	bool canceled = t->job->canceled_by[0] != '\0';
+	bool begun = s.state[0] != '\0' && !MUTATED("by_status") &&
+		     !VIOLATED("earlier_clone",
+			 strcmp(s.began, t->job->clone_mark) == 0);
+	bool keeps_data =
+	    begun ? strcmp(s.state, "Failed") == 0 && !s.dropped : canceled;
 
 	if (server->error != NULL) {
 		await_start(t);
@@ -687,9 +699,11 @@ copy_by_clone(struct turn *t)
 		    "Cannot read performance_schema.clone_status on %s. "
 		    "Check that the clone plugin is loaded after a restart",
 		    t->name);
-	} else if (s.state[0] == '\0' || MUTATED("by_status") ||
-		   VIOLATED("earlier_clone",
-		       strcmp(s.began, t->job->clone_mark) == 0)) {
+	} else if (keeps_data && doublewrite_has_files(server) &&
+		   turn_result(t, KEEP_DOUBLEWRITE) == NULL) {
+		turn_statement(t, DOUBLEWRITE_KEEP_STATEMENT);
+		turn_act(t, JOB_SQL, KEEP_DOUBLEWRITE, KEY_NONE);
+	} else if (!begun) {
 		bool refused = sent != NULL && sent->err.code != ERR_NONE &&
 			       sent->err.code != ERR_UNREACHABLE;
 
@@ -749,6 +763,9 @@ job_step_verify(struct turn *t)
 		    "After the copy, %s has transactions that the primary lacks: %.300s",
 		    t->name, extra != NULL ? extra : "");
 	} else {
+		if (!t->job->by_hook &&
+		    doublewrite_is_stale(server, t->job->id, t->a))
+			t->job->clone_mark = DOUBLEWRITE_STALE_MARK;
 		t->job->identity = server->identity;
 		t->job->history = has;
 		t->job->hold = HOLD_COPIED;

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 src_recovery_librecovery_a_SOURCES += \
+	%D%/doublewrite.c \
+	%D%/doublewrite.h \
 	%D%/evacuation.h \
 	%D%/evacuation_report.c \
 	%D%/evacuation_report.h \

@@ -226,7 +226,8 @@ leave_instrumentation(struct dialect *d, enum word w)
 		dialect_other(d, w);
 }
 
-static const char *const clone_rights[] = { "CLONE_ADMIN", "REFERENCES" };
+static const char *const clone_rights[] = { "CLONE_ADMIN", "REFERENCES",
+	"PERSIST_RO_VARIABLES_ADMIN" };
 
 /* What recoveries need of this server, and the account does not have. */
 static void

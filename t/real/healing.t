@@ -237,10 +237,8 @@ sub kill_during_clone {
 	return check_end($j, $id, "$victim killed during the clone");
 }
 
-# See "Corruption after a clone" in doc/reference/guarantees.md for the doublewrite files.
 sub faults {
-	my $j = Jobs->new($flavour, nodes => 3,
-	    drawing => 'a > b c d' . ($flavour eq 'mysql' ? '[innodb_doublewrite=OFF]' : ''));
+	my $j = Jobs->new($flavour, nodes => 3, drawing => 'a > b c d');
 	$j->supervise if $flavour eq 'mysql';
 	add_ballast($j, 10);
 	for my $victim ($argument // qw(leader donor recipient)) {

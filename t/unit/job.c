@@ -140,9 +140,10 @@ report_of(const struct instance *in)
 		.fenced = "1",
 		.clone = "",
 		.progress = "",
+		.doublewrite_dir = ".",
 		.grants =
 		    "GRANT REFERENCES, SHUTDOWN, EVENT ON *.* TO `orc`@`%`\n"
-		    "GRANT BACKUP_ADMIN,CLONE_ADMIN ON *.* TO `orc`@`%`",
+		    "GRANT BACKUP_ADMIN,CLONE_ADMIN,PERSIST_RO_VARIABLES_ADMIN ON *.* TO `orc`@`%`",
 		.account = "orc@%",
 		.user_object = "x.t",
 		.other_engine = "",

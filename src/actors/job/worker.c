@@ -11,6 +11,7 @@
 #include "actors/preflight/preflight.h"
 #include "actors/session/connector.h"
 #include "base/mem.h"
+#include "job/doublewrite.h"
 #include "plan/sql.h"
 
 #define LOGIN_LIMIT DUR_S(3)
@@ -244,14 +245,36 @@ clone_statement(struct task *t, const struct msg_worker_change *q)
 	return arena_take_text(&t->arena, &b);
 }
 
+/*
+ * CLONE also returns an error after a complete copy, if no supervisor restarts
+ * the server. Only an unchanged clone_status shows that it has not begun.
+ */
+static void
+undo_clone_settings(struct task *t, const char *status_before)
+{
+	struct err cause = t->err;
+	struct text_table none;
+	const char *status;
+
+	err_clear(&t->err);
+	task_query(t, "SET GLOBAL super_read_only = ON", &none);
+	err_clear(&t->err);
+	status = READ_FIELD(t, clone);
+	if (status != NULL && status_before != NULL &&
+	    strcmp(status, status_before) == 0)
+		task_query(t, DOUBLEWRITE_KEEP_STATEMENT, &none);
+	t->err = cause;
+}
+
 static void
 start_clone(struct task *t, const struct msg_worker_change *q)
 {
+	const char *status = READ_FIELD(t, clone);
 	struct text_table none;
-	struct err ignored = ERR_INIT;
 
 	/* MySQL does not mask the password of CLONE in its slow query log. */
-	if (task_query(
+	if (status != NULL &&
+	    task_query(
 		t, "SET SESSION min_examined_row_limit = 4294967295", &none) &&
 	    expect(t, query_text(t, "SELECT @@global.read_only", QUERY_LIMIT),
 		"1", "the server is writable") &&
@@ -260,8 +283,7 @@ start_clone(struct task *t, const struct msg_worker_change *q)
 	    is_still_wanted(t, q))
 		query_within(t, clone_statement(t, q), CLONE_WAIT, &none);
 	if (t->err.code == ERR_SERVER || t->err.code == ERR_INVALID)
-		blocking_query(t->my, "SET GLOBAL super_read_only = ON",
-		    QUERY_LIMIT, &none, &t->arena, &ignored);
+		undo_clone_settings(t, status);
 }
 
 static void
