@@ -3,15 +3,15 @@
 #
 # What the shipped hooks share: SSH access, the service, and the mode --check.
 # A settings file can replace remote, stop_server and start_server.
+#
+# Each hook sets "hook" to its name, and "protocol" to a number. Increase that
+# number when the hook must not run with an older copy of itself on a server.
 
 # "authorize" writes these files on each node, and host_directory on each server.
 ssh_key=/etc/orchestrator/hooks.key
 known_hosts=/etc/orchestrator/known_hosts
 # shellcheck disable=SC2034
 host_directory=/etc/orchestrator-hooks
-
-# Increase it if a function that forced-command allows changes its arguments or results.
-protocol=1
 
 # Runs the shell command $2 as root on the host $1, and passes standard input on.
 # A host that "authorize" has not prepared gets the user's default key.
@@ -74,7 +74,7 @@ call() { # host, function, arguments
 	shift
 	# A lost connection must not end a function half way, at its next output.
 	script="set -u; trap '' PIPE; $(declare -f); $(printf '%q ' "$@")"
-	request=$(printf '%s/' "$protocol" "${hook:?}" "$@" | tr -dc 'A-Za-z0-9_.,:/-')
+	request=$(printf '%s/' "${protocol:?}" "${hook:?}" "$@" | tr -dc 'A-Za-z0-9_.,:/-')
 	remote "$host" "bash -c '${script//\'/\'\\\'\'}' bash $request"
 }
 

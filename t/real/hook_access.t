@@ -112,4 +112,16 @@ subtest 'a restart' => sub {
 	$hosts->check('orc1', "orchestrator-client restart $replica --only");
 	$hosts->check($replica, 'systemctl is-active mariadb.socket; cat /etc/upgrades "$HOSTS_DIR/$HOSTNAME-reboot.log" | xargs', 'upgraded rebooted');
 };
+
+# A new leader repeats the hook with the same values.
+subtest 'a repeated restart hook' => sub {
+	my ($replica) = client('status') =~ /(db\d):3306 +replica/;
+	my $starts = sub { output($replica, 'grep -c "ready for connections" "$HOSTS_DIR/$HOSTNAME-mysql.log"') };
+	configure(qq{.RestartProcesses = ["$HOOKS/restart-server", "$HOOKS/restart-server"]});
+	for my $job (qw(first second)) {
+		my $before = $starts->();
+		$hosts->check('orc1', "orchestrator-client restart $replica --only");
+		is($starts->() - $before, 1, "the $job job restarts the server once");
+	}
+};
 done_testing();
