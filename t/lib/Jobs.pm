@@ -126,11 +126,13 @@ END
 	chmod 0700, "$dir/control";
 	symlink $self->{t}->socket($_), "$dir/" . $self->{t}->addr($_) for $self->{t}->names;
 	my $root = Topology::root('mariadb', Topology::version('mariadb') // q{});
+	my $server = Topology::binary('mariadb', Topology::version('mariadb') // q{}) // q{};
 	Topology::write_file("$dir/settings", ($root ? "PATH=$root/bin:\$PATH\n" : q{}) . <<"END");
 remote() { HOST=\$1 sh -c "\$2"; }
 client_options() { echo --no-defaults --user=root --socket="$dir/\${HOST:-\$ORC_SERVER_HOST}:\$1"; }
 stop_server() { $dir/control stop "\$1"; }
 start_server() { $dir/control start "\$1"; }
+server_program() { echo $server; }
 data_directory() { $dir/control directory "\$1"; }
 END
 	return;

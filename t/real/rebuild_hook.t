@@ -175,7 +175,7 @@ subtest 'the leader is stopped, and the next one is killed' => sub {
 subtest 'the GTID position of the backup lacks its last transaction' => sub {
 	$t->sql('a', 'INSERT INTO trial.written VALUES (77, 0)');
 	$t->wait_applied(qw(a b c));
-	set_functions(q{quietly() { "$@" && perl -pi -e 's/(\d+)$/$1 - 1/e' "$staging"/*backup_binlog_info; }});
+	set_functions(q{check_space() { position=$(perl -pe 's/(\d+)$/$1 - 1/e' <<<"$position"); }});
 	my $job = $j->await($j->request('rebuild/{c}/{b}'));
 	is("$job->{State} $job->{Error}", 'succeeded ', 'that transaction is not applied twice');
 	$j->await_healthy;
