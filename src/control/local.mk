@@ -52,6 +52,8 @@ src_topology_libtopology_a_SOURCES += \
 	%D%/record_member.c \
 	%D%/record_policy.c %D%/record_policy.h \
 	%D%/record_rewind.c \
+	%D%/pending_hooks.c \
+	%D%/pending_hooks.h \
 	%D%/promotion_command.c \
 	%D%/promotion_command.def \
 	%D%/promotion_command.h \

@@ -6,6 +6,7 @@
 
 #include <assert.h>
 #include <stddef.h>
+#include <string.h>
 
 static const char *const hook_keys[] = {
 #define PHASE(symbol, hooks, condition) hooks,
@@ -41,6 +42,17 @@ const char *
 phase_hooks(enum recovery_phase p, const struct phase_facts *f)
 {
 	return f->hooks && !f->keeps_server ? hook_keys[p] : NULL;
+}
+
+enum recovery_phase
+phase_of_hooks(const char *key)
+{
+	enum recovery_phase p = 0;
+
+	while (p < PHASE_OVER &&
+	       (hook_keys[p] == NULL || strcmp(hook_keys[p], key) != 0))
+		p++;
+	return p;
 }
 
 bool

@@ -46,6 +46,8 @@ phase_next(enum recovery_phase done, const struct phase_facts *f);
 bool phase_is_of_hooks(enum recovery_phase p);
 /* The configuration key of the hooks to run; NULL: none. */
 const char *phase_hooks(enum recovery_phase p, const struct phase_facts *f);
+/* The phase that runs the hooks of that key; PHASE_OVER if there is none. */
+enum recovery_phase phase_of_hooks(const char *key);
 /* Whether a failure of those hooks aborts the recovery. */
 bool phase_hooks_veto(enum recovery_phase p, const struct phase_facts *f);
 

@@ -25,6 +25,7 @@ REAL_TESTS += %D%/web_cluster_state.t %D%/web_switchover.t %D%/promote.t %D%/unk
 REAL_TESTS += %D%/policy.t %D%/stall.t %D%/disk_full.t %D%/stored.t %D%/blocks.t
 REAL_TESTS += %D%/rejoin.t %D%/galera.t %D%/fence.t %D%/preempt.t
 REAL_TESTS += %D%/evacuation.t %D%/job_request.t %D%/rebuild.t %D%/rebuild_hook.t %D%/restart.t
+REAL_TESTS += %D%/pending_hooks.t %D%/rebuild_crash.t
 REAL_TESTS += %D%/job_failover.t
 REAL_TESTS += %D%/add_remove.t
 REAL_TESTS += %D%/remove_group.t

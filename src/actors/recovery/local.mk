@@ -21,6 +21,7 @@ src_actors_libactors_a_SOURCES += \
 	%D%/recovery.c \
 	%D%/recovery_after.c \
 	%D%/recovery_chosen.c \
+	%D%/recovery_pending_hooks.c \
 	%D%/recovery_state.h \
 	%D%/recovery_verify.c \
 	%D%/recovery_refresh.c \

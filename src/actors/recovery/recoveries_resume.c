@@ -10,10 +10,12 @@
  *
  * Those that name a successor, and have no operation any more, only lack that rest.
  *
- * These and all others are closed as crashed, and begin anew.  We never reached
- * their failed servers, of which nothing would be concluded otherwise; but the one
- * before us did, and had seen it twice: what it knew is inherited, if the
- * replicas still say the same.
+ * Those that have ended can still have hooks to run (control/pending_hooks.h).
+ *
+ * All others, and those that were undone, are closed as crashed, and begin anew.
+ * We never reached their failed servers, of which nothing would be concluded
+ * otherwise; but the one before us did, and had seen it twice: what it knew is
+ * inherited, if the replicas still say the same.
  */
 #include "config.h"
 
@@ -23,6 +25,7 @@
 #include "actors/consensus/consensus.h"
 #include "actors/recovery/recoveries.h"
 #include "actors/recovery/recoveries_state.h"
+#include "control/pending_hooks.h"
 
 /* What is older than this is no news any more. */
 #define INHERITED_MAX DUR_S(600)
@@ -137,6 +140,30 @@ forget_resuming(struct recoveries *rs)
 		t->resuming = false;
 }
 
+/* A recovery that has not ended stores its row again when it does. */
+static void
+resume_pending_hooks(struct ctx *ctx, const struct control *c, const char *owner)
+{
+	const struct control_pending_hooks *row;
+	struct control_iter it;
+	struct buf b = { 0 };
+
+	control_each(c, CONTROL_pending_hooks, &it);
+	while ((row = control_next(&it)) != NULL) {
+		if (strcmp(row->owner, owner) == 0)
+			continue;
+		if (pending_hooks_of(c, row->uid) != NULL) {
+			go_on(ctx, NULL, control_recovery_uid(c, row->uid),
+			    &(struct msg_recovery_resume){ .host = "", .json = "{}",
+				.lost = "" });
+			continue;
+		}
+		command_pack(&b, note_pending_hooks, .at = act_wall(ctx),
+		    .uid = row->uid, .next = "", .owner = owner);
+		control_send(ctx, &b);
+	}
+}
+
 void
 resume_all(struct recoveries *rs, struct ctx *ctx,
     const struct msg_moves_taken *m)
@@ -151,6 +178,8 @@ resume_all(struct recoveries *rs, struct ctx *ctx,
 
 	acting_owner(ctx, raft_acting(ctx), owner);
 	forget_resuming(rs);
+	if (app_resumes_work(app_of(ctx)))
+		resume_pending_hooks(ctx, c->control, owner);
 	arena_init(&a);
 	control_each(c->control, CONTROL_recovery, &it);
 	while ((r = control_next(&it)) != NULL) {

@@ -27,6 +27,7 @@
 #include "base/wire.h"
 #include "config/conf.h"
 #include "control/control_recovery.h"
+#include "control/pending_hooks.h"
 #include "plan/plan.h"
 
 #define ASK_LIMIT DUR_S(20)
@@ -273,12 +274,17 @@ begin_refresh(struct recovery *r, struct ctx *ctx)
 	return refresh_is_pending(&r->refresh, ctx, r->failed);
 }
 
+static bool begin_phase(struct recovery *r, struct ctx *ctx);
 static void continue_plan(struct recovery *r, struct ctx *ctx);
 
 static void
 on_probed(struct recovery *r, struct ctx *ctx)
 {
-	if (r->rechecking) {
+	if (r->rechecking && r->phase > PHASE_SETTLE) {
+		recovery_end_recheck(r, ctx);
+		if (!r->rechecking && !begin_phase(r, ctx))
+			next_phase(r, ctx);
+	} else if (r->rechecking) {
 		recovery_end_recheck(r, ctx);
 		continue_plan(r, ctx);
 	} else if (r->phase == PHASE_REFRESH &&
@@ -496,6 +502,8 @@ next_phase(struct recovery *r, struct ctx *ctx)
 
 		r->phase = phase_next(r->phase, &facts);
 		r->serial = 0;
+		if (r->phase >= PHASE_SETTLE)
+			recovery_store_pending_hooks(r, ctx, &facts);
 	} while (!begin_phase(r, ctx));
 }
 
@@ -678,6 +686,32 @@ adopt(const struct recovery *r, struct ctx *ctx,
 	control_send(ctx, &b);
 }
 
+static void
+begin_recheck(struct recovery *r, struct ctx *ctx)
+{
+	refresh_probe(&r->refresh, ctx, r->chosen,
+	    network_limit(NET_QUERY, failure_round_trip(ctx, r->chosen)));
+	act_after(ctx, mono_sub(r->refresh.until, act_now(ctx)), recovery_tick);
+	on_probed(r, ctx);
+}
+
+/* The record was closed before orchestrator stopped, and only hooks are left. */
+static void
+resume_hooks(struct recovery *r, struct ctx *ctx, const struct control *c,
+    const struct control_recovery *row)
+{
+	struct phase_facts facts;
+
+	recovery_load_pending_hooks(r, ctx, c, row);
+	facts = facts_of(r, ctx);
+	recovery_store_pending_hooks(r, ctx, &facts);
+	r->rechecking = r->promoted && r->hooks;
+	if (r->rechecking)
+		begin_recheck(r, ctx);
+	else if (!begin_phase(r, ctx))
+		next_phase(r, ctx);
+}
+
 /* Of a process that died: its plan is over, and somebody was promoted. */
 static void
 on_recovery_resume(struct recovery *r, struct ctx *ctx,
@@ -688,6 +722,11 @@ on_recovery_resume(struct recovery *r, struct ctx *ctx,
 	    m->uid);
 
 	take_row(r, row);
+	if (pending_hooks_of(c->control, m->uid) != NULL) {
+		resume_hooks(r, ctx, c->control, row);
+		shared_unref(c);
+		return;
+	}
 	if (recovery_is_planned(row))
 		r->op = promotion_planner(r->command);
 	adopt(r, ctx, row);
@@ -712,12 +751,8 @@ on_recovery_resume(struct recovery *r, struct ctx *ctx,
 	recovery_take_chosen(r, ctx, (struct key){ m->host, m->port });
 	recovery_drop_in_vain(r, ctx);
 	r->rechecking &= r->promoted;
-	if (r->rechecking) {
-		refresh_probe(&r->refresh, ctx, r->chosen,
-		    network_limit(NET_QUERY, failure_round_trip(ctx, r->chosen)));
-		act_after(ctx, mono_sub(r->refresh.until, act_now(ctx)), recovery_tick);
-		on_probed(r, ctx);
-	}
+	if (r->rechecking)
+		begin_recheck(r, ctx);
 }
 
 /* A failover follows this switchover, and waits only for its rollback. */
@@ -798,6 +833,7 @@ init(void *self, struct ctx *ctx, const void *arg)
 	(void)arg;
 	arena_init(&r->arena);
 	r->uid = r->op = r->at = r->lost = r->took = r->failed_steps = "";
+	r->stored_hooks = "";
 	r->json = "{}";
 	r->chosen = r->target = KEY_NONE;
 	r->term = raft_acting(ctx);

@@ -23,6 +23,8 @@ struct recovery {
 	bool keeps_server; /* "promote" has named the server in "failed" itself */
 	bool hooks;
 	const char *hook_error; /* after the promotion; NULL once it is in the outcome */
+	/* "next" in its row of pending_hooks; "": no row; NULL: another owner's row */
+	const char *stored_hooks;
 
 	/* as registered */
 	uint64_t id;
@@ -99,6 +101,14 @@ recovery_is_degraded(const struct recovery *r)
 bool recovery_verify_begin(struct recovery *r, struct ctx *ctx);
 bool recovery_verify_continue(struct recovery *r, struct ctx *ctx);
 uint32_t recovery_store_outcome(struct recovery *r, struct ctx *ctx);
+
+/* recovery_pending_hooks.c */
+/* Stores which hooks are left, before each phase from SETTLE on. */
+void recovery_store_pending_hooks(struct recovery *r, struct ctx *ctx,
+    const struct phase_facts *facts);
+/* Restores the result of an ended recovery, and the phase of its pending hooks. */
+void recovery_load_pending_hooks(struct recovery *r, struct ctx *ctx,
+    const struct control *c, const struct control_recovery *row);
 
 /* recovery_chosen.c */
 /* What the plan has done since, and maybe a promotion. */
