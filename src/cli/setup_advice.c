@@ -53,10 +53,14 @@ static const struct grant grants[] = {
 	    "SELECT ON performance_schema.replication_applier_configuration" },
 	{ { MYSQL, 0, 0 },
 	    "SELECT ON performance_schema.replication_applier_status_by_worker" },
+	{ { MYSQL, 0, 0 }, "SELECT (User, Super_priv) ON mysql.user" },
 	{ { MYSQL, 0, 800 }, "SUPER, RELOAD ON *.*" },
 	{ { MYSQL, 800, 0 },
 	    "REPLICATION_SLAVE_ADMIN, SYSTEM_VARIABLES_ADMIN, "
 	    "CONNECTION_ADMIN, SYSTEM_USER, BINLOG_ADMIN, RELOAD ON *.*" },
+	{ { MYSQL, 800, 0 }, "PERSIST_RO_VARIABLES_ADMIN ON *.*" },
+	{ { MYSQL, 800, 0 }, "SELECT ON mysql.global_grants" },
+	{ { MYSQL, 800, 0 }, "SELECT ON mysql.role_edges" },
 	{ { MYSQL, 803, 0 }, "TRANSACTION_GTID_TAG ON *.*" },
 	{ { MARIADB, 0, 1005 }, "SUPER, RELOAD ON *.*" },
 	{ { MARIADB, 1005, 0 },
@@ -64,6 +68,8 @@ static const struct grant grants[] = {
 	    "RELOAD, BINLOG MONITOR, BINLOG ADMIN ON *.*" },
 	{ { MARIADB, 1005, 0 }, "SELECT ON mysql.global_priv" },
 	{ { MARIADB, 1005, 0 }, "SELECT ON mysql.roles_mapping" },
+	{ { MYSQL, 0, 0 },
+	    "SELECT (User, Host, password_last_changed, password_lifetime) ON mysql.user" },
 	/* For rebuilds and rolling restarts. */
 	{ { MYSQL, 800, 0 },
 	    "CLONE_ADMIN, BACKUP_ADMIN, REFERENCES, EVENT ON *.*" },
