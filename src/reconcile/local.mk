@@ -18,6 +18,7 @@ src_recovery_librecovery_a_SOURCES += \
 	%D%/reconcile_missed.c \
 	%D%/reconcile_pass.c \
 	%D%/reconcile_pass.h \
+	%D%/reconcile_pause.c \
 	%D%/reconcile_primary.c \
 	%D%/reconcile_read_only.c \
 	%D%/reconcile_receiver.c \

@@ -72,8 +72,7 @@ struct attempt {
 	wall_t rival_since;	  /* a writable root beside the primary since */
 	wall_t rediscover_at;	  /* of a server that is not in the inventory */
 	uint64_t eligibility;	  /* digest of what a promotion depends on */
-	wall_t
-	    semi_sync_boot; /* of the primary: semi-sync was on in that run */
+	wall_t semi_sync_boot;	  /* its semi-sync was on in that run */
 	wall_t read_only_boot; /* like "booted" of its row, but set at once */
 	wall_t fence_boot;     /* its start time when the last fence began */
 	bool fenced;	       /* all steps of that fence have run */

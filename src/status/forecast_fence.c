@@ -53,8 +53,4 @@ review_fence(struct review *v, const struct member *m)
 		    ->fix = client->fix[0] != '\0'
 				? arena_strdup(&v->f->arena, client->fix)
 				: NULL;
-	if (p->persists_writable)
-		ADD(v, PERSISTED_WRITABLE, m, "RESET PERSIST read_only",
-		    "has read_only=OFF from SET PERSIST, which overrides my.cnf. "
-		    "After a failover, the server could restart as a second writable primary");
 }

@@ -801,6 +801,7 @@ forecast_preflight(struct forecast *f, const struct forecast_case *c)
 		note_check_age(&v, m);
 		review_server(&v, m);
 		review_fence(&v, m);
+		review_startup(&v, m);
 		if (!is_candidate(&v, m))
 			continue;
 		review_name(&v, m);

@@ -52,5 +52,7 @@ void review_rejoin(struct review *v, const struct member *successor);
 void review_import(struct review *v);
 /* Whether m would stay read-only as a replica or former primary. */
 void review_fence(struct review *v, const struct member *m);
+/* Whether m would start writable. */
+void review_startup(struct review *v, const struct member *m);
 
 #endif

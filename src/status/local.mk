@@ -11,6 +11,7 @@ src_recovery_librecovery_a_SOURCES += \
 	%D%/forecast_concern.c \
 	%D%/forecast_events.c \
 	%D%/forecast_fence.c \
+	%D%/forecast_startup.c \
 	%D%/forecast_import.c \
 	%D%/forecast_logins.c \
 	%D%/forecast_preflight.c \

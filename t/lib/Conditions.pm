@@ -202,6 +202,7 @@ my %ELSEWHERE = (
 	'binary-log-unreadable' => 't/real/deleted_binlog.t',
 	(map { $_ => 't/real/untidy.t' } qw(privileged-client gtid-gap hook-failed)),
 	'observe-only' => 't/real/observe.t',
+	(map { $_ => 't/real/startup.t' } qw(starts-writable persist-privilege)),
 	'unmapped-key' => 't/real/proxysql_fork.t',
 	'kv-store' => 't/kv/consul.t',
 	(map { $_ => 't/real/proxysql.t' } qw(proxysql proxysql-settings)),

@@ -25,19 +25,21 @@ sub appliers {
 	    $version eq '8.0' ? (binlog_transaction_dependency_tracking => 'WRITESET') : ());
 }
 
-# All but the appliers. The source side of semi-sync is off until something enables it.
+# All but the appliers. Semi-sync is off until DurabilityPolicy enables it. With
+# unmanaged => 1, for a cluster without that policy, the replica side is on.
 sub durability {
-	my ($flavour) = @_;
+	my ($flavour, %option) = @_;
+	my $replica = 'rpl_semi_sync_' . ($flavour eq 'mysql' ? 'replica' : 'slave');
 	my $source = 'rpl_semi_sync_' . ($flavour eq 'mysql' ? 'source' : 'master');
 	return (semisync => 1, read_only => 1, sync_binlog => 1, innodb_flush_log_at_trx_commit => 1,
 	    "${source}_enabled" => 0, "${source}_wait_point" => 'AFTER_SYNC',
-	    "${source}_timeout" => 4_294_967_295,
+	    "${source}_timeout" => 4_294_967_295, "${replica}_enabled" => $option{unmanaged} ? 1 : 0,
 	    $flavour eq 'mariadb' ? (gtid_strict_mode => 1) : ());
 }
 
 sub options {
 	my ($flavour, %option) = @_;
-	return (durability($flavour), appliers($flavour, %option));
+	return (durability($flavour, %option), appliers($flavour, %option));
 }
 
 1;

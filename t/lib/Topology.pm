@@ -471,6 +471,10 @@ sub new {
 		$self->prepare($flavour, \%option, $net);
 		$self->spawn($_) for @$order;
 		$self->await_first($_) for @$order;
+		# Like a primary that an operator has opened. The status then cannot tell
+		# that these servers start writable, and does not warn of it.
+		$self->sql($_, 'SET GLOBAL read_only = 0')
+		    for grep { $self->node($_)->{semisync} && !exists $self->node($_)->{read_only} } @$order;
 		$self->replicate($_->[1], $_->[0]) for @$edge;
 		$self->wait_replicating($_->[1]) for @$edge;
 		$self->save;

@@ -476,7 +476,26 @@ frozen_replica_is_forgotten(struct scene *s)
 	    s, control_count(scene_control(s), CONTROL_forgotten_replica) == 0);
 }
 
+static void
+replica_restarts_in_pause(struct scene *s)
+{
+	begin_pair(s);
+	write_for(s, 5000);
+	SCENE_COMMAND(s, pause_cluster, .key = key_of(s->a), .owner = "dba",
+	    .reason = "test", .duration = DUR_S(600));
+	scene_kill(s->b);
+	write_for(s, 2000);
+	restart_stock(s, s->b, true);
+	write_for(s, 8000);
+	EXPECT(s, s->b->semi_sync_replica && commits(s, s->a));
+	s->b->semi_sync_replica = false;
+	write_for(s, 8000);
+	EXPECT(s, !s->b->semi_sync_replica);
+}
+
 const struct scenario durability_scenarios[] = {
+	{ "a pause keeps a restarted replica acknowledging, and a manual change",
+	    replica_restarts_in_pause, "enable_acks_in_pause", WAIT, true },
 	{ "a frozen replica is forgotten", frozen_replica_is_forgotten,
 	    "retire_forgotten", WAIT, true },
 	{ "three servers lose a replica, and later the primary",

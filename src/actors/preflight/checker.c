@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "actors/discovery/cluster.h"
+#include "actors/preflight/checker_startup.h"
 #include "actors/session/connector.h"
 #include "actors/cluster_config.h"
 #include "base/sha256.h"
@@ -254,7 +255,7 @@ check_server(struct check *c, struct checked_server *s)
 	if (s->is_primary)
 		check_long_write(c, s, my);
 	check_transport(c, s, my);
-	check_fence(c, s, my);
+	check_startup(c, s, my);
 	check_writers(c, s, my);
 	my = check_tls(c, s, my, check_reads_password(c, s));
 	if (my != NULL && s->is_candidate && c->replication)

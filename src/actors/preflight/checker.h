@@ -100,9 +100,6 @@ void
 check_name(struct check *c, struct checked_server *s, const char *report_host);
 void check_connection_limit(
     struct check *c, struct checked_server *s, struct st_mysql *my);
-/* Reads the settings that can defeat read_only. */
-void
-check_fence(struct check *c, struct checked_server *s, struct st_mysql *my);
 /* Lists the accounts and events that can write despite read_only. */
 void
 check_writers(struct check *c, struct checked_server *s, struct st_mysql *my);

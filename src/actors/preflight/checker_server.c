@@ -158,19 +158,6 @@ check_connection_limit(
 	s->now.connections_exhausted = limit > 0 && s->now.connections > limit;
 }
 
-void
-check_fence(struct check *c, struct checked_server *s, struct st_mysql *my)
-{
-	static const char persisted[] =
-	    "SELECT VARIABLE_VALUE FROM performance_schema.persisted_variables "
-	    "WHERE VARIABLE_NAME = 'read_only'";
-
-	s->now.persists_writable =
-	    !sql_is_mariadb(s->m->in) &&
-	    version_at_least(version_parse(s->m->in->version), 8, 0, 0) &&
-	    strcmp(check_value(c, my, persisted), "OFF") == 0;
-}
-
 /* ---- the name ---- */
 
 /* The client library would repeat a temporary failure until its timeout. */

@@ -6,6 +6,8 @@ src_actors_libactors_a_SOURCES += \
 	%D%/checker_replication.c \
 	%D%/checker_server.c \
 	%D%/checker_share.c \
+	%D%/checker_startup.c \
+	%D%/checker_startup.h \
 	%D%/checker_transport.c \
 	%D%/checker_writers.c \
 	%D%/preflight.c \

@@ -12,7 +12,7 @@
 #include "actors/discovery/cluster.h"
 #include "actors/discovery/directory.h"
 #include "actors/discovery/pacer.h"
-#include "actors/preflight/checker.h"
+#include "actors/preflight/checker_startup.h"
 #include "actors/cluster_config.h"
 #include "actors/recovery/recoveries.h"
 #include "actors/state/control.h"
@@ -160,6 +160,7 @@ digest_members(uint64_t digest, const struct cluster_snap *snap)
 
 struct listing {
 	struct scheduler *s;
+	struct ctx *ctx;
 	uint64_t seed; /* changes with the configuration and the leadership */
 };
 
@@ -169,7 +170,8 @@ list_cluster(void *arg, const char *name, void *shared)
 	const struct cluster_snap *snap = shared;
 	const struct listing *l = arg;
 	struct entry *e = entry_of(l->s, name);
-	uint64_t digest = digest_members(l->seed, snap);
+	uint64_t digest = digest_members(
+	    digest_num(check_startup_digest(l->ctx, snap), l->seed), snap);
 
 	e->listed = true;
 	e->servers = snap->n;
@@ -188,7 +190,7 @@ list_cluster(void *arg, const char *name, void *shared)
 static struct listing
 begin_listing(struct scheduler *s, struct ctx *ctx)
 {
-	return (struct listing){ s,
+	return (struct listing){ s, ctx,
 		cluster_credentials_version(ctx) * 2 + leads(ctx) };
 }
 

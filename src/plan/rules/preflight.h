@@ -10,6 +10,7 @@
 #include "plan/plan.h"
 #include "plan/rules/binlog_start.h"
 #include "plan/rules/privileged.h"
+#include "plan/rules/startup.h"
 
 enum {
 	PREFLIGHT_ACCOUNTS_MAX = 4,
@@ -96,8 +97,7 @@ struct preflight {
 	/* As a primary: the write of over a second that has changed most rows.
 	 */
 	uint64_t long_write_session, long_write_rows;
-	/* MySQL: mysqld-auto.cnf has read_only=OFF. */
-	bool persists_writable;
+	struct startup startup;
 
 	/* MySQL, as a candidate: its channel, and the server as a source. */
 	struct protocol_options offers, accepts;

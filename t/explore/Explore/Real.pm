@@ -55,7 +55,7 @@ sub new {
 	    flavour => $setup->{flavor}, version => $setup->{version}, net => $net,
 	    init_file => "$dir/init.sql", general_log => 1, performance_schema =>
 		$setup->{flavor} eq 'mysql' ? 'ON' : 'OFF',
-	    $recommended ? Recommended::durability($setup->{flavor}) : ());
+	    $recommended ? Recommended::durability($setup->{flavor}, unmanaged => 1) : ());
 	my $self = bless { setup => $setup, home => $home, dir => $dir, topology => $topology,
 	    net => $net }, $class;
 	$self->{clients} = Explore::Clients->new($topology, !$recommended && $setup->{durability} eq 'off' ? 0

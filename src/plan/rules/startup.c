@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* See startup.h. */
+#include "config.h"
+
+#include "plan/rules/startup.h"
+
+#include "control/read_only.h"
+#include "control/restraint.h"
+#include "plan/sql.h"
+#include "topology/version.h"
+
+bool
+startup_can_persist(const struct instance *in)
+{
+	return !sql_is_mariadb(in) &&
+	       version_at_least(version_parse(in->version), 8, 0, 0);
+}
+
+unsigned
+startup_wanted(const struct startup_case *c, const struct instance *in)
+{
+	const struct instance *primary;
+	unsigned wanted = 0;
+
+	/* A server without replicas may be a standalone one. */
+	if (c->primary == NULL || c->servers < 2 || !startup_can_persist(in) ||
+	    server_restraints(c->control, ACTIVITY_PERSIST, in->key, c->now) !=
+		0)
+		return 0;
+	primary = c->primary->in;
+	if (primary->is_co_primary || primary->wsrep_on ||
+	    instance_is_group_member(primary))
+		return 0;
+	/* A primary with an import channel is not reopened after a restart. */
+	if (c->reopens && !instance_is_replica(primary) &&
+	    !replica_may_be_writable(c->control, in->key))
+		wanted |= PERSIST_READ_ONLY | PERSIST_SUPER_READ_ONLY;
+	if (c->manages_semi_sync && primary->semi_sync_available &&
+	    in->semi_sync_available)
+		wanted |= PERSIST_NO_SEMI_SYNC;
+	return wanted;
+}
+
+bool
+startup_is_writable(const struct startup *s)
+{
+	unsigned effective = s->persisted;
+
+	if (!s->lacks_privilege && !s->failed)
+		effective |= s->pending;
+	return (effective & (PERSIST_READ_ONLY | PERSIST_SUPER_READ_ONLY)) ==
+		   0 &&
+	       (s->configured_writable || s->persisted_writable);
+}
