@@ -77,3 +77,72 @@ control_do_note_forgotten_seed(
 {
 	return CHANGE_PUT(ch, forgotten_seed, .key = c->key, .since = c->at);
 }
+
+const struct control_forgotten_server *
+forgotten_former_primary(const struct control *c, struct key key)
+{
+	const struct control_forgotten_server *row =
+	    ROW_FIND(c, forgotten_server, .key = key);
+
+	return row != NULL && record_by_id(c, row->cluster) != NULL &&
+		       record_member(c, key) == NULL
+		   ? row
+		   : NULL;
+}
+
+static void
+drop_expired_servers(struct change *ch, wall_t now)
+{
+	const struct control_forgotten_server *row;
+	struct control_iter it;
+
+	control_each(ch->c, CONTROL_forgotten_server, &it);
+	while ((row = control_next(&it)) != NULL) {
+		struct key key;
+
+		if (wall_sub(now, row->since).us < FORGOTTEN_KEPT.us)
+			continue;
+		key = key_dup(row->key, ch->arena);
+		CHANGE_TAKE(ch, removed_server, .key = key);
+		CHANGE_TAKE(ch, forgotten_server, .key = key);
+		/* The change has invalidated the iterator. */
+		control_each(ch->c, CONTROL_forgotten_server, &it);
+	}
+}
+
+enum err_code
+control_do_note_forgotten_servers(
+    struct change *ch, const struct command_note_forgotten_servers *c)
+{
+	enum err_code code = ERR_NONE;
+
+	drop_expired_servers(ch, c->at);
+	for (size_t i = 0; i < c->keys.n && code == ERR_NONE; i++) {
+		code = CHANGE_PUT(ch, forgotten_server, .key = c->keys.at[i],
+		    .since = c->at, .cluster = c->cluster,
+		    .identity = c->identity, .history = c->history,
+		    .booted = c->booted);
+		if (code == ERR_NONE && c->removed)
+			code = CHANGE_PUT(ch, removed_server,
+			    .key = c->keys.at[i], .since = c->at);
+	}
+	return code;
+}
+
+enum err_code
+control_do_restore_former_primary(
+    struct change *ch, const struct command_restore_former_primary *c)
+{
+	const struct control_forgotten_server *row =
+	    forgotten_former_primary(ch->c, c->key);
+	const struct control_cluster_record *r;
+
+	if (row == NULL)
+		return err_set(ch->err, ERR_BUSY,
+		    "%.255s:%u is no longer a forgotten former primary",
+		    c->key.host, c->key.port);
+	if (change_check_owner(ch, c->owner) != ERR_NONE)
+		return ch->err->code;
+	r = RECORD_COPY(ch, record, record_by_id(ch->c, row->cluster));
+	return record_set_role(ch, r, c->key, ROLE_FORMER_PRIMARY, c->at);
+}

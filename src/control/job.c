@@ -130,7 +130,8 @@ server_is_provisional(const struct control *c, const struct member *m)
 bool
 server_is_removed(const struct control *c, struct key key)
 {
-	return ROW_FIND(c, removed_server, .key = key) != NULL;
+	return ROW_FIND(c, removed_server, .key = key) != NULL &&
+	       ROW_FIND(c, forgotten_server, .key = key) == NULL;
 }
 
 bool

@@ -99,6 +99,7 @@ add_member(struct change *ch, const struct control_cluster_record *r,
 	record_remove_member(ch, key);
 	CHANGE_TAKE(ch, removed_server, .key = key);
 	CHANGE_TAKE(ch, forgotten_seed, .key = key);
+	CHANGE_TAKE(ch, forgotten_server, .key = key);
 	code = CHANGE_PUT(ch, cluster_server, .key = key, .cluster = r->id);
 	if (code != ERR_NONE)
 		return code;

@@ -72,11 +72,12 @@ sub replaced_downtime {
 }
 
 sub releases {
-	my ($s, $command, $name) = @_;
+	my ($s, $command, $argument, $name) = @_;
+	$name //= $argument;
 	my $warning = "Former primary $name is no longer fenced";
 	my $logged = sub { scalar(() = $s->named($s->daemon->log) =~ /WARNING.*$warning/g) };
 	my $before = $logged->();
-	like($s->client($command, '-i', $s->addr($name)), qr/^$warning/m,
+	like($s->client($command, '-i', $s->addr($argument)), qr/^$warning/m,
 	    "$command says that it releases $name");
 	return $s->soon('so does the log', sub { $logged->() > $before });
 }
@@ -99,7 +100,7 @@ sub deliberate_release {
 	releases($s, 'split-cluster', 'a');
 	$s->topology->kill('b');
 	$s->await_promotion('c');
-	return releases($s, 'forget', 'b');
+	return releases($s, 'forget-cluster', 'c', 'b');
 }
 
 # Moves every timestamp of the failover into the past while the daemon is down.

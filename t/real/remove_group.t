@@ -1,8 +1,8 @@
 #!/usr/bin/env perl
 # SPDX-License-Identifier: Apache-2.0
 #
-# A raft node that was down during remove-replica still has the server in its
-# store. It does not bring the server back when it becomes the leader.
+# A raft node that was down during remove-replica or forget still has the server in
+# its store. It does not bring the server back when it becomes the leader.
 use strict;
 use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
@@ -14,7 +14,7 @@ use Trial;
 my $missing = Daemon->missing || Trial->missing('mariadb');
 plan skip_all => $missing if $missing;
 
-my $j = Jobs->new('mariadb', drawing => 'a > b c d', nodes => 3);
+my $j = Jobs->new('mariadb', drawing => 'a > b c d e', nodes => 3);
 my ($t, $group) = ($j->topology, $j->group);
 
 sub addresses {
@@ -25,16 +25,18 @@ sub addresses {
 my $leader = $group->leader;
 my $node = first { $_ != $leader } $group->nodes;
 $group->elect($node);
-Topology::wait_for('the node to know all servers', sub { @{ addresses($node) } == 4 });
+Topology::wait_for('the node to know all servers', sub { @{ addresses($node) } == 5 });
 $group->elect($leader);
 $node->stop;
 
 is($j->await($j->request('remove-replica/{d}'))->{State}, 'succeeded', 'd is removed while a node is down');
+$t->stop('e');
+is($j->api('forget/{e}')->{Code}, 'OK', 'and e is forgotten');
 
 $node->start;
 $group->elect($node);
-ok(eval { Topology::wait_for('d to be unknown', sub { @{ addresses($node) } == 3 }) }, 'the node forgets d');
+ok(eval { Topology::wait_for('d and e to be unknown', sub { @{ addresses($node) } == 3 }, 30) }, 'the node forgets both');
 $node->await_probes($t->addr('a'), 5);
-is_deeply(addresses($node), [ sort map { $t->addr($_) } qw(a b c) ], 'that node does not bring d back as the leader');
+is_deeply(addresses($node), [ sort map { $t->addr($_) } qw(a b c) ], 'that node does not bring them back as the leader');
 like($node->client('remove-replica', $t->addr('d'), '-y'), qr/already been removed/, 'and the removal stays on record');
 done_testing();

@@ -401,6 +401,9 @@ test_control(void)
 	DO(c, raise_level, .at = AT(6), .level = 6);
 	DO(c, note_relaxed_flush, .at = AT(6), .key = k, .sync_binlog = 1,
 	    .flush_log_at_commit = 1);
+	DO(c, raise_level, .at = AT(6), .level = 7);
+	DO(c, note_forgotten_servers, .at = AT(6), .keys = { &k, 1 }, .identity = "1",
+	    .history = "0-1-5");
 	job_command(&job, &(struct control_job){ .kind = JOB_REMOVE_REPLICA,
 	    .server = { "db9", 3306 }, .step = "forget", .state = JOB_SUCCEEDED },
 	    AT(6), "");

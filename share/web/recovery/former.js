@@ -32,7 +32,7 @@ const ROLES = {
 const FIXES = {
 	start:
 		"Start the server. Only if it is stopped for good, click it in the " +
-		"topology and remove it from orchestrator, which ends its fence",
+		"topology and remove it from orchestrator",
 	"set-read-only": "Make it read-only, or stop it",
 	rejoin: "It becomes a replica of the primary",
 	rebuild: "Its extra transactions are saved, and then all its data is " +

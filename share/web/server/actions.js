@@ -129,8 +129,7 @@ export function forget(server, see) {
 			"The server is removed from the inventory, but is not changed. It is " +
 			"discovered again if it replicates from or to a known server. " +
 			(server.Member?.Role === "former-primary" ? "This" : "A") +
-			" former primary is then no longer fenced: orchestrator will not " +
-			"stop it from accepting writes.",
+			" former primary is still fenced if it returns.",
 		typed: see.cluster.ClusterAlias || see.cluster.ClusterName,
 		request: () => [["forget", ...address(server)]],
 	});

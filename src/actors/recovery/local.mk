@@ -11,6 +11,7 @@ src_actors_libactors_a_SOURCES += \
 	%D%/recoveries_observe.c \
 	%D%/recoveries_preempt.c \
 	%D%/recoveries_fence.c \
+	%D%/recoveries_forgotten.c \
 	%D%/recoveries_reconcile.c \
 	%D%/recoveries_resume.c \
 	%D%/recoveries_transfer.c \

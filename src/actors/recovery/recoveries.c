@@ -665,6 +665,7 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 		break;
 	case MSG_session_reply:
 		fence_said(self, ctx, m);
+		forgotten_answered(self, ctx, m);
 		stall_answered(self, ctx, m);
 		break;
 	case MSG_session_lost: break; /* the next word connects anew */
@@ -684,6 +685,7 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 		break;
 	case SYS_REFUSED:
 		fence_said(self, ctx, m);
+		forgotten_answered(self, ctx, m);
 		stall_answered(self, ctx, m);
 		reconciler_answered(self, ctx, m);
 		on_refused(self, ctx, m->serial);
@@ -704,6 +706,7 @@ fini(void *self, struct ctx *ctx)
 	}
 	reconciler_free(rs);
 	fence_free(rs);
+	forgotten_free(rs);
 	doubt_free(rs);
 	deaf_free(rs);
 	stall_free(rs, ctx);

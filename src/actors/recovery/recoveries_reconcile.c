@@ -19,6 +19,7 @@
 #include "authority/former_identity.h"
 #include "control/restraint.h"
 #include "reconcile/reconcile.h"
+#include "plan/rules/forgetting.h"
 
 /* The control state is checked for changes at this interval. */
 #define TICK DUR_S(1)
@@ -547,8 +548,21 @@ record_root(struct reconciler *rc, struct ctx *ctx,
 		? find_former(rc->control, ctx, root)
 		: NULL;
 	char owner[OWNER_MAX], old[KEY_TEXT_MAX], new[KEY_TEXT_MAX];
+	struct arena a = { 0 };
 	struct buf b = { 0 };
+	bool returned = forgetting_has_returned(
+	    rc->control, root, snap->members, snap->n, &a);
 
+	arena_fini(&a);
+	if (returned) {
+		act_log(ctx, LOG_WARNING,
+		    "The forgotten former primary %s has returned, and is fenced again",
+		    key_text(root->in->key, new));
+		command_pack(&b, restore_former_primary, .at = act_wall(ctx),
+		    .key = root->in->key,
+		    .owner = acting_owner(ctx, rc->term, owner));
+		return control_send(ctx, &b);
+	}
 	if (t == NULL)
 		return trouble_create_record(ctx, snap, root, false);
 	act_log(ctx, LOG_WARNING,
@@ -646,6 +660,7 @@ reconciler_run(struct recoveries *rs, struct ctx *ctx)
 	if (t->due.us > now.us && t->due.us < due.us)
 		due = t->due;
 	fence_drop_unwanted(rs, ctx, rc->control);
+	forgotten_watch_all(rs, ctx, rc->control);
 	arm(rc, ctx, due);
 }
 

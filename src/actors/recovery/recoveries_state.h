@@ -126,6 +126,10 @@ struct recoveries {
 	struct doubt *doubts; /* recoveries_doubt.c */
 	struct deaf *deafs;   /* recoveries_deaf.c */
 	struct stall *stalls; /* recoveries_stall.c */
+	struct {
+		struct forgotten_watch *watches; /* by server */
+		mono_t asked;
+	} forgotten; /* recoveries_forgotten.c */
 	unsigned running;
 	struct {
 		unsigned size;	/* in places; 0: the minimum */
@@ -222,6 +226,14 @@ void fence_said(struct recoveries *rs, struct ctx *ctx, const struct msg *m);
 /* Whether many former primaries have just returned, and are not read-only yet. */
 bool fence_many_pending(const struct recoveries *rs, mono_t now);
 void fence_free(struct recoveries *rs);
+
+/* recoveries_forgotten.c */
+/* Asks each forgotten former primary, about once a second, if it is writable. */
+void forgotten_watch_all(struct recoveries *rs, struct ctx *ctx,
+    const struct control *c);
+void forgotten_answered(struct recoveries *rs, struct ctx *ctx,
+    const struct msg *m);
+void forgotten_free(struct recoveries *rs);
 
 /* recoveries_vacant.c: the reconciler requests a failback to the former primary. */
 void vacant_found(struct recoveries *rs, struct ctx *ctx, struct key primary,

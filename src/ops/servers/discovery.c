@@ -179,17 +179,6 @@ op_run_refresh(struct op_call *c)
 
 /* ---- forgetting ---- */
 
-static bool
-forget_failed(struct op_call *c, const struct msg *m)
-{
-	const struct msg_server_forgotten *f = as_server_forgotten(m);
-
-	if (f->code == ERR_NONE)
-		return false;
-	reply_error(c, "%s", f->error);
-	return true;
-}
-
 void
 op_run_forget(struct op_call *c)
 {
@@ -197,72 +186,4 @@ op_run_forget(struct op_call *c)
 
 	if (view_stored_key_arg(c, "host", "port", &asked))
 		forget_server(c, asked, view_key_with_domain(c, asked));
-}
-
-/* Former primaries and lost replicas are in topologies of their own. */
-struct cluster_forgetting {
-	const char *name;
-	struct keys left_behind;
-	size_t asked;
-};
-
-static struct keys
-list_left_behind(struct op_call *c, const struct cluster_snap *snap)
-{
-	const struct control *control = view_control(c);
-	const struct control_cluster_record *r =
-	    record_of(control, snap->members[0].in->key);
-	const struct control_cluster_member *row;
-	struct control_iter it;
-	struct key *at;
-	size_t n = 0;
-
-	if (r == NULL || snap_member(snap, r->primary) == NULL)
-		return (struct keys){ 0 };
-	for (record_members(control, r->id, &it); control_next(&it) != NULL;)
-		n++;
-	at = arena_alloc(&c->arena, n * sizeof *at);
-	n = 0;
-	for (record_members(control, r->id, &it); (row = control_next(&it)) != NULL;)
-		if (record_is_left_behind(control, row->key))
-			at[n++] = key_dup(row->key, &c->arena);
-	return (struct keys){ .at = at, .n = n };
-}
-
-static void
-on_cluster_forgotten(struct op_call *c, const struct msg *m)
-{
-	struct cluster_forgetting *f = c->memo;
-	struct key key;
-
-	/* A server that was in the primary's topology is gone already. */
-	if ((f->asked == 0 || as_server_forgotten(m)->code != ERR_NOT_FOUND) &&
-	    forget_failed(c, m))
-		return;
-	if (f->asked == f->left_behind.n) {
-		reply_done(c, "Cluster forgotten: %s", f->name);
-		return;
-	}
-	key = f->left_behind.at[f->asked++];
-	op_ask(c, op_app(c)->directory, server_forget, OP_LIMIT,
-	    on_cluster_forgotten, .host = key.host, .port = key.port);
-}
-
-void
-op_run_forget_cluster(struct op_call *c)
-{
-	const struct cluster_snap *snap = view_cluster_arg(c);
-	struct cluster_forgetting *f = arena_alloc(&c->arena, sizeof *f);
-
-	if (snap == NULL)
-		return;
-	*f = (struct cluster_forgetting){ .name = arena_strdup(&c->arena, snap->name),
-		.left_behind = list_left_behind(c, snap) };
-	c->memo = f;
-	for (size_t i = 0; i < f->left_behind.n; i++)
-		view_warn_of_release(c, f->left_behind.at[i]);
-	for (size_t i = 0; f->left_behind.n == 0 && i < snap->n; i++)
-		view_warn_of_release(c, snap->members[i].in->key);
-	op_ask(c, op_app(c)->directory, server_forget_cluster, OP_LIMIT,
-	    on_cluster_forgotten, .cluster = snap->name);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The operation "forget". No state of a server or a cluster refuses it. */
+/* The operation "forget". It is refused only if it would lose transactions. */
 #ifndef ORC_OPS_FORGET_H
 #define ORC_OPS_FORGET_H
 
