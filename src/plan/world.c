@@ -149,6 +149,7 @@ read_since(const struct member *was, const struct member *read,
 	m->health.rewind = was->health.rewind;
 	m->health.backlog = was->health.backlog;
 	m->health.best_receiver = was->health.best_receiver;
+	m->health.old_commits = was->health.old_commits;
 	m->health.error = arena_strdup(a,
 	    m->health.error != NULL ? m->health.error : "");
 	return m;

@@ -83,6 +83,8 @@ struct health {
 	 * received most from it since it last answered; or NULL.
 	 */
 	const struct instance *best_receiver;
+	/* Likewise, of a primary: see commit_samples_old(). NULL: none. */
+	const struct commit_sample *old_commits;
 	/* Likewise: see topology/network_limits.h. */
 	dur_t round_trip;
 };

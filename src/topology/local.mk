@@ -5,6 +5,8 @@ src_topology_libtopology_a_SOURCES = \
 	%D%/channel.c \
 	%D%/backlog.c \
 	%D%/backlog.h \
+	%D%/commit_samples.c \
+	%D%/commit_samples.h \
 	%D%/channel.h \
 	%D%/cluster.c \
 	%D%/cluster.h \

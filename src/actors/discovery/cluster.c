@@ -36,6 +36,7 @@
 #include "base/events.h"
 #include "base/mem.h"
 #include "config/conf.h"
+#include "topology/commit_samples.h"
 #include "topology/gtid_origin.h"
 #include "topology/health.h"
 #include "topology/position/coord.h"
@@ -77,6 +78,7 @@ struct mem {
 	wall_t binlog_reset; /* as in struct health */
 	struct mariadb_gtid gtid_before_reset;
 	struct backlog_meter backlog;
+	struct commit_samples commits; /* of a primary */
 	bool io_keeps_up;
 	int64_t io_position;
 	wall_t io_fed; /* the last probe at which it did not wait for events */
@@ -341,7 +343,7 @@ find_domain(const struct cluster_snap *snap)
 
 /* A member as it is from now on. */
 static void
-show(struct cluster_snap *snap, struct mem *m)
+show(struct cluster_snap *snap, struct mem *m, dur_t lag)
 {
 	struct member *to = &snap->members[snap->n];
 
@@ -367,6 +369,8 @@ show(struct cluster_snap *snap, struct mem *m)
 	    (m->health.failures > 0 ||
 		m->health.last_attempted.us > m->health.last_checked.us) ?
 	    instance_dup(&m->best_receiver->in, &snap->arena) : NULL;
+	to->health.old_commits = commit_samples_old(&m->commits,
+	    m->health.last_seen, lag, &snap->arena);
 	to->health.rewind = NULL;
 	if (m->rewind != NULL) {
 		struct rewind *r = arena_alloc(&snap->arena, sizeof *r);
@@ -395,7 +399,7 @@ new_snap(struct cluster *cl, struct ctx *ctx)
 	snap->members = arena_alloc(a, n * sizeof *snap->members);
 	snap->rec = arena_alloc(a, n * sizeof *snap->rec);
 	for (size_t i = 0; i < n; i++)
-		show(snap, cl->order[i]);
+		show(snap, cl->order[i], watch_lag(cl->watch));
 	alias = suggest_alias(cl, snap, ctx);
 	snap->suggested = arena_strdup(a, alias);
 	snap->domain = find_domain(snap);
@@ -420,6 +424,7 @@ free_mem(struct cluster *cl, struct mem *m)
 	shared_unref(m->next);
 	shared_unref(m->source);
 	shared_unref(m->best_receiver);
+	commit_samples_clear(&m->commits);
 	mem_free(m->error_text);
 	mem_free(m->doubt);
 	mem_free(m->rewind);
@@ -715,6 +720,11 @@ note_io_progress(struct cluster *cl, struct mem *m)
 	/* The first probe after a lost connection shows all that was received. */
 	note_best_receiver(m, source != NULL || first ? source : find(cl, in->source_key));
 	backlog_measure(&m->backlog, in, m->health.last_seen);
+	if (!instance_has_source(in) || !in->read_only)
+		commit_samples_add(&m->commits, in, m->health.last_seen,
+		    watch_lag(cl->watch));
+	else
+		commit_samples_clear(&m->commits);
 	m->io_keeps_up = was != NULL &&
 	    coord_comparable(&in->read_coord, &was->self_coord) &&
 	    coord_cmp(&in->read_coord, &was->self_coord) >= 0;

@@ -131,6 +131,13 @@ watch_news(struct watch *w)
 	w->news = true;
 }
 
+dur_t
+watch_lag(const struct watch *w)
+{
+	return w->config == NULL ? DUR_ZERO :
+	    DUR_S(w->config->config->reasonable_replication_lag_seconds);
+}
+
 /* ---- is there anything to look at? ---- */
 
 static bool

@@ -43,6 +43,9 @@ void watch_free(struct watch *w);
 /* A member came, went, or changed in more than positions and times. */
 void watch_news(struct watch *w);
 
+/* ReasonableReplicationLagSeconds of the cluster; 0 before the first look. */
+dur_t watch_lag(const struct watch *w);
+
 /* Whom to ask for a probe: the actor of a member. */
 struct watch_peers {
 	addr_t (*actor)(const void *arg, struct key key);

@@ -100,6 +100,7 @@ member_copy(const struct instance *in, const struct health *h,
 	if (h != NULL)
 		m.health = *h;
 	m.health.rewind = NULL; /* it belongs to the snapshot of the reply */
+	m.health.old_commits = NULL; /* likewise */
 	m.health.error = arena_strdup(a,
 	    h != NULL && h->error != NULL ? h->error : "");
 	return m;

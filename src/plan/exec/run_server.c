@@ -261,9 +261,13 @@ begin_match(struct lane *l)
 static void
 on_hook_ran(struct lane *l)
 {
-	if (l->reply->code != ERR_NONE && lane_step(l)->number != 0)
+	if (l->reply->code != ERR_NONE && lane_step(l)->number != 0) {
 		lane_fail(l, l->reply->code, "%s", l->reply->error);
-	else
+	} else if (l->run->plan->leaves_source) {
+		/* The next stage must see the transactions that a hook has salvaged. */
+		lane_time_to_decide(l);
+		lane_look(l, l->server, lane_done);
+	} else
 		lane_done(l);
 }
 

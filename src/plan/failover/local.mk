@@ -14,6 +14,7 @@ src_plan_libplan_a_SOURCES += \
 	%D%/promotion/make_follow.c \
 	%D%/promotion/make_galera.c \
 	%D%/promotion/make_history.c \
+	%D%/promotion/make_old_commits.c \
 	%D%/promotion/make_import.c %D%/promotion/make_import.h \
 	%D%/promotion/make_level.c \
 	%D%/promotion/make_loss.c \

@@ -552,6 +552,10 @@ choose(struct promotion *p)
 		code = promise_check_commits(f, &s);
 	if (code == ERR_NONE)
 		code = failover_check_history(f, &s, &h);
+	/* SalvageProcesses may fetch what is missing, so prepare() checks after them. */
+	if (code == ERR_NONE && m->w->policy->recover.salvage_hooks.us == 0)
+		code = failover_check_old_commits(f,
+		    (h.giver != NULL ? h.giver : h.chosen)->in);
 	if (code == ERR_NONE)
 		code = make_fence_opened(m, f->old, h.chosen);
 	if (code != ERR_NONE)
@@ -640,6 +644,8 @@ prepare(struct promotion *p)
 		code = make_fence_opened(f->m, f->old, p->candidate);
 	if (code == ERR_NONE)
 		code = promise_check_loss(f, p->candidate);
+	if (code == ERR_NONE && f->m->w->policy->recover.salvage_hooks.us > 0)
+		code = failover_check_old_commits(f, p->candidate->in);
 	if (code == ERR_NONE)
 		code = failover_list_followers(p);
 	if (code == ERR_NONE)

@@ -55,6 +55,15 @@ const struct world *failover_with_errant(const struct world *w,
 enum err_code failover_check_history(const struct failover *f,
     const struct succession *s, const struct heirs *h);
 
+/* ---- make_old_commits.c ---- */
+
+/*
+ * INVALID: "best" lacks transactions that are older than ordinary replication lag. It is
+ * the candidate, or the replica from which the candidate will fetch.
+ */
+enum err_code failover_check_old_commits(const struct failover *f,
+    const struct instance *best);
+
 /* ---- make_promise.c ---- */
 
 /*
