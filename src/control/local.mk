@@ -58,6 +58,8 @@ src_topology_libtopology_a_SOURCES += \
 	%D%/promotion_command.def \
 	%D%/promotion_command.h \
 	%D%/recovery_kind.c \
+	%D%/received.c \
+	%D%/received.h \
 	%D%/relaxed_flush.c \
 	%D%/relaxed_flush.h \
 	%D%/recovery_kind.def \

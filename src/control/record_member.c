@@ -67,6 +67,7 @@ record_remove_member(struct change *ch, struct key key)
 	CHANGE_TAKE(ch, fence, .key = key);
 	CHANGE_TAKE(ch, writable_replica, .key = key);
 	CHANGE_TAKE(ch, relaxed_flush, .key = key);
+	CHANGE_TAKE(ch, received, .key = key);
 	record_members(ch->c, r->id, &it);
 	if (control_next(&it) != NULL)
 		return;

@@ -13,6 +13,7 @@ src_recovery_librecovery_a_SOURCES += \
 	%D%/reconcile_events.c \
 	%D%/reconcile_fence.c \
 	%D%/reconcile_flush.c \
+	%D%/reconcile_received.c \
 	%D%/reconcile_forgotten.c \
 	%D%/reconcile_member.c \
 	%D%/reconcile_missed.c \

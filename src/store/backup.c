@@ -64,6 +64,7 @@ backup_write(struct buf *out, const struct control *c, wall_t now)
 	unsigned level = pack_without(&packed, c,
 	    UINT64_C(1) << CONTROL_token | UINT64_C(1) << CONTROL_named_token |
 		UINT64_C(1) << CONTROL_token_expiry |
+		UINT64_C(1) << CONTROL_received |
 		UINT64_C(1) << CONTROL_relaxed_flush);
 	char *state = mem_alloc(packed.len / 3 * 4 + 5);
 	bool restorable = packed.len <= BACKUP_RESTORE_MAX;

@@ -106,6 +106,29 @@ sub restarted_threads {
 	return await_refusal($s, 'that no replica has');
 }
 
+# With AFTER_COMMIT, only a probe of a replica shows which commits were acknowledged.
+sub discarded_without_daemon {
+	my ($s) = @_;
+	my $replica = replica_keyword($s);
+	$s->begin(semi_sync => 1);
+	$s->set('a', $s->{source_side} =~ s/enabled/wait_point/r => 'AFTER_COMMIT');
+	$s->api('disable-global-recoveries');
+	$s->sql($_, "STOP $replica SQL_THREAD") for qw(b c);
+	commit_rows($s);
+	$s->topology->kill('a');
+	$s->settle;
+	$s->await_probes(2);
+	$s->settle;
+	$s->daemon->kill;
+	my $discard = $s->is_mysql ? "RESET $replica;" : q{};
+	$s->sql($_, "STOP $replica; $discard START $replica") for qw(b c);
+	$s->daemon->start;
+	$s->api('enable-global-recoveries');
+	$s->soon('the recovery ends', sub { grep { $_->{RecoveryEndTimestamp} } @{ $s->api('audit-recovery') } });
+	is($s->writable, q{}, 'no server is promoted');
+	return like($s->daemon->log, qr/failed: .*had received possibly acknowledged/, 'the refusal names the cause');
+}
+
 sub partial_transaction {
 	my ($s, $prepare) = @_;
 	my $t = $s->topology;
@@ -247,6 +270,7 @@ sub unused_domain {
 }
 
 Scenario->run(
+	'the relay logs are discarded while no daemon runs' => \&discarded_without_daemon,
 	'a replica with a stopped SQL thread has the only copy' => \&stopped_applier,
 	'mariadb: both threads of that replica are stopped' => \&stranded,
 	'mariadb: replicas restart with a backlog' => \&restart_with_backlog,

@@ -13,6 +13,7 @@
 #include "analysis/rewind.h"
 #include "control/ack_set.h"
 #include "control/job.h"
+#include "control/received.h"
 #include "base/mem.h"
 #include "plan/rules/new_history.h"
 #include "control/record.h"
@@ -397,9 +398,10 @@ was_relay_log_discarded(const struct losing *l)
 {
 	const struct member *found = plan_found(l->m->p, l->m->w,
 	    l->successor->in->key)->known;
-	const struct instance *seen[] = { l->old->health.best_receiver,
-		found != NULL ? found->in : NULL };
 	struct arena *a = &l->m->p->arena;
+	const struct instance *seen[] = { l->old->health.best_receiver,
+		received_replica(l->m->w->control, l->old, a),
+		found != NULL ? found->in : NULL };
 
 	for (size_t i = 0; i < MEM_COUNT(seen); i++)
 		if (seen[i] != NULL && history_lacks(history_received(l->successor->in, a),

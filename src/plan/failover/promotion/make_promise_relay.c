@@ -7,6 +7,7 @@
 
 #include <strings.h>
 
+#include "control/received.h"
 #include "plan/failover/promotion/make_failover.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/relay_log.h"
@@ -23,9 +24,9 @@
  * promise_check() accounts for replicas that are unreachable.
  */
 static enum err_code
-check_received(const struct failover *f, const struct succession *s)
+check_received(const struct failover *f, const struct succession *s,
+    const struct instance *seen)
 {
-	const struct instance *seen = f->old->health.best_receiver;
 	const struct member *now =
 	    seen != NULL ? world_find(f->m->w, seen->key) : NULL;
 
@@ -76,7 +77,13 @@ promise_check_commits(const struct failover *f, const struct succession *s)
 {
 	enum err_code code = check_committed(f, s);
 
-	return code != ERR_NONE ? code : check_received(f, s);
+	if (code == ERR_NONE)
+		code = check_received(f, s, f->old->health.best_receiver);
+	if (code == ERR_NONE)
+		code = check_received(f, s,
+		    received_replica(
+			f->m->w->control, f->old, &f->m->p->arena));
+	return code;
 }
 
 static void
