@@ -92,6 +92,41 @@ witness_is_corroborated(const struct health *source, enum name_lookup lookup)
 	    lookup == LOOKUP_DENIED;
 }
 
+bool
+witness_source_is_down(const struct analysis_facts *f, const struct health *source)
+{
+	return refuses_connections(source) && !source->reached_by_peer && !f->hangs &&
+	    !f->partitioned && f->listening == 0;
+}
+
+bool
+witness_can_test(const struct instance *in)
+{
+	return in->channels <= 1 && !instance_is_binlog_server(in) &&
+	    !key_is_detached(in->source_key) && (in->io_state == THREAD_STOPPED ||
+		!(in->semi_sync_replica_enabled || in->semi_sync_replica_status));
+}
+
+/* The last error of a stopped I/O thread can be of any age, so it does not count. */
+enum attempt_evidence
+witness_attempt(const struct member *replica, const struct health *source,
+    enum name_lookup lookup)
+{
+	const struct instance *in = replica->in;
+
+	if (replica->health.failures > 0 || in->io_state != THREAD_OTHER ||
+	    analysis_is_refused(in))
+		return ATTEMPT_NONE;
+	if (witness_failed_locally(in))
+		return witness_is_corroborated(source, lookup) ? ATTEMPT_FAILED :
+		    ATTEMPT_NONE;
+	if (analysis_failed_to_connect(in))
+		return ATTEMPT_FAILED;
+	/* A replica reports no error while it waits for a name server. */
+	return lookup == LOOKUP_FAILS && !refuses_connections(source) ? ATTEMPT_NONE :
+	    ATTEMPT_UNANSWERED;
+}
+
 /* Its receiver is on, and has no connection. */
 static bool
 tries_in_vain(const struct instance *in)
@@ -107,7 +142,7 @@ witness_judge(const struct analyses *all, size_t i, const struct member *m,
 	struct analysis_facts f = an->facts;
 	enum analysis_code code;
 	uint32_t tried = 0;
-	bool any_deaf = false;
+	bool any_deaf = false, all_stopped = f.partitioned;
 
 	for (uint32_t k = 0; k < an->facts.replicas; k++) {
 		uint32_t r = all->replica[an->first + k];
@@ -116,8 +151,9 @@ witness_judge(const struct analyses *all, size_t i, const struct member *m,
 		if (all->at[r].facts.sight != SIGHT_SEEN)
 			continue;
 		any_deaf |= deaf[k];
+		all_stopped &= in->io_state == THREAD_STOPPED;
 		f.listening -= deaf[k] && in->io_running;
-		/* Without an SQL thread, its silence has to stand for a failed attempt. */
+		/* Without an SQL thread it cannot be restarted, so its silence counts. */
 		if (deaf[k] && in->io_running && !in->sql_running) {
 			tried++;
 			continue;
@@ -126,7 +162,7 @@ witness_judge(const struct analyses *all, size_t i, const struct member *m,
 		f.valid -= deaf[k];
 		f.replicating -= deaf[k] && in->io_running && in->sql_running;
 	}
-	if (!any_deaf || tried == 0)
+	if (!all_stopped && (!any_deaf || tried == 0))
 		return ANALYSIS_NO_PROBLEM;
 	f.partitioned = false;
 	code = analysis_judge(&f);

@@ -47,10 +47,28 @@ bool witness_failed_locally(const struct instance *replica);
  * connections, or a name server denies its name, as that of a deleted pod.
  */
 bool witness_is_corroborated(const struct health *source, enum name_lookup lookup);
+/* The source refuses connections, and no replica or raft node has contradicted that. */
+bool witness_source_is_down(const struct analysis_facts *f, const struct health *source);
+/*
+ * Whether the replica can try its source on a temporary channel. A replica whose I/O thread
+ * is on must not use semi-sync, because the end of that channel would turn it off.
+ */
+bool witness_can_test(const struct instance *in);
+
+/* What the replicas show of an unreachable source, from the weakest to the strongest. */
+enum attempt_evidence {
+	ATTEMPT_NONE,	    /* they are stopped, or cannot resolve its name */
+	ATTEMPT_UNANSWERED, /* one is connecting, and has no error yet */
+	ATTEMPT_FAILED,
+};
+enum attempt_evidence witness_attempt(const struct member *replica,
+    const struct health *source, enum name_lookup lookup);
+
 /*
  * What is wrong with m[i] when deaf replicas are not believed; NO_PROBLEM when that
  * calls for no recovery.  Another one must have tried to connect, and failed: where all
- * are deaf, or stopped by somebody, it may be us who are cut off.
+ * are deaf, it may be us who are cut off.  If all were stopped during a partition, or have
+ * no SQL thread, the result is only a suspicion, which a connection attempt must confirm.
  *
  * deaf	of each of its replicas, in the order of all->replica
  */

@@ -83,6 +83,11 @@ enum {
 
 /* In step.number of START_RECEIVER: leave replica_net_timeout unchanged. */
 enum { START_KEEPS_TIMEOUT = 1 };
+/* In step.number of TEST_CHANNEL: */
+enum {
+	TEST_OWN_SOURCE = 2,   /* the step succeeds if "to" does not answer */
+	TEST_NAME_IS_GONE = 4, /* a name that does not resolve counts as that */
+};
 /* In step.number of STOP_NICELY: apply the relay log even on a delayed replica. */
 enum { DRAIN_NEEDS_RELAY_LOG = 1, DRAIN_MAY_DISCARD = 2 };
 /* Or, on MariaDB: do nothing unless "to" has purged those transactions. */

@@ -10,6 +10,8 @@
 
 /* Under a failover delay, the other replicas wait this long for a STOP. */
 #define STOP_PATIENCE DUR_MS(300)
+/* The next poll has been published this long after the poll interval. */
+#define PROBE_MARGIN DUR_S(2)
 
 struct suspicion
 confirm_suspicion(const struct observation seen[EVIDENCE_NONE])
@@ -26,6 +28,26 @@ confirm_twice(unsigned *rounds, bool holds, enum analysis_code failure)
 	*rounds = holds ? *rounds + 1 : 0;
 	return (struct observation){ true,
 		*rounds >= 2 ? failure : ANALYSIS_NO_PROBLEM };
+}
+
+bool
+confirm_lacks_evidence(const struct attempt_facts *f)
+{
+	/* These do not rest on what the replicas show. */
+	if (f->evidence == EVIDENCE_LOST_DATA ||
+	    f->evidence == EVIDENCE_LOST_SUCCESSOR ||
+	    f->evidence == EVIDENCE_STALL || f->confirmed_earlier)
+		return false;
+	if (f->attempt == ATTEMPT_FAILED || f->test == TEST_FAILED)
+		return false;
+	/* An operator may just have started the replica, so a further probe
+	 * must agree. */
+	if (f->attempt == ATTEMPT_UNANSWERED)
+		return !f->down &&
+		       f->since_no_attempt.us < f->poll.us + PROBE_MARGIN.us;
+	/* A firewall can refuse too, so a primary that is down is tested where
+	 * possible. */
+	return f->test != TEST_IMPOSSIBLE || !f->down;
 }
 
 enum confirm_action
@@ -60,6 +82,8 @@ confirm_next(const struct confirm_facts *f)
 		return CONFIRM_WAIT;
 	if (promotes && f->untried)
 		return CONFIRM_START_REPLICA;
+	if (allowed && promotes && f->unproven)
+		return CONFIRM_TEST_SOURCE;
 	/* A probe or a vote would be outdated by the wait. */
 	if (allowed && f->at_capacity)
 		return CONFIRM_QUEUE;

@@ -8,6 +8,7 @@
 #ifndef ORC_RECOVERY_CONFIRM_H
 #define ORC_RECOVERY_CONFIRM_H
 
+#include "analysis/witness.h"
 #include "recovery/judge.h"
 
 /* In the order of precedence. */
@@ -43,6 +44,24 @@ confirm_suspicion(const struct observation seen[EVIDENCE_NONE]);
 struct observation
 confirm_twice(unsigned *rounds, bool holds, enum analysis_code failure);
 
+/* What the replicas of an unreachable primary show of it. */
+struct attempt_facts {
+	enum evidence evidence;
+	bool confirmed_earlier; /* an earlier failover or isolation has stopped
+				   them */
+	enum attempt_evidence
+	    attempt;		/* the strongest of their own I/O threads */
+	dur_t since_no_attempt; /* since that was last ATTEMPT_NONE */
+	dur_t poll;
+	/* The attempts on temporary channels. One answer outweighs all
+	 * failures. */
+	enum { TEST_AWAITED, TEST_ANSWERED, TEST_FAILED, TEST_IMPOSSIBLE } test;
+	bool down; /* see witness_source_is_down() */
+};
+
+/* Whether an automatic failover must wait for a failed connection attempt. */
+bool confirm_lacks_evidence(const struct attempt_facts *f);
+
 struct confirm_facts {
 	struct suspicion suspicion;
 	/* The rest is needed only if the suspicion names a failure. */
@@ -51,8 +70,9 @@ struct confirm_facts {
 	bool at_capacity;	  /* no further recovery may begin now */
 	bool isolated_and_silent; /* of a stalled primary */
 	bool members_probed;	  /* since the start of this process */
-	bool delayed; /* by the failover delay, or a running reconnect check */
-	bool untried; /* no replica has tried to connect since its promotion */
+	bool delayed;  /* by the failover delay, or a running reconnect check */
+	bool untried;  /* no replica has tried to connect since its promotion */
+	bool unproven; /* no failed connection attempt confirms the failure */
 	bool probe_outdated;
 	bool vote_missing;
 };
@@ -63,6 +83,8 @@ enum confirm_action {
 	CONFIRM_QUEUE,	       /* until there is capacity */
 	CONFIRM_SEEK_LEADER,   /* find a node that reaches the replicas */
 	CONFIRM_START_REPLICA, /* its connection attempt tests the server */
+	CONFIRM_TEST_SOURCE,   /* replicas try to connect on a temporary channel
+				*/
 	CONFIRM_PROBE,
 	CONFIRM_VOTE,
 	CONFIRM_INTERRUPT, /* the running recovery that has promoted the server

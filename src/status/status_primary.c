@@ -12,6 +12,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "analysis/witness.h"
 #include "analysis/primary_alert.h"
 #include "analysis/rewind.h"
 #include "plan/make.h"
@@ -246,6 +247,24 @@ has_failed_below_root(const struct status *s)
 				     m->health.error_code == ERR_TIMEOUT);
 }
 
+/* Whether the failover awaits a failed connection attempt; see
+ * recovery/confirm.h. */
+static bool
+is_unconfirmed(const struct status *s, const struct analysis_facts *facts)
+{
+	const struct member *primary = s->primary->m;
+
+	for (size_t i = 1; i < s->members; i++)
+		if (s->member[i].reachable &&
+		    key_eq(s->member[i].m->in->source_key, primary->in->key) &&
+		    witness_attempt(s->member[i].m, &primary->health,
+			LOOKUP_RESOLVES) != ATTEMPT_NONE)
+			return false;
+	return facts->valid > 0 && !primary->in->wsrep_on &&
+	       !witness_source_is_down(facts, &primary->health) &&
+	       !is_recovery_running(s) && failover_obstacle(s) == NULL;
+}
+
 static void
 check_unreachable(struct status *s)
 {
@@ -270,6 +289,7 @@ check_unreachable(struct status *s)
 		return;
 	}
 	if (facts == NULL || analysis_is_heard(facts) ||
+	    is_unconfirmed(s, facts) ||
 	    (facts->sight != SIGHT_GONE && facts->sight != SIGHT_UNSEEN)) {
 		c = status_add(s, CONCERN_PRIMARY_UNCHECKED, p->key, "",
 		    "is the primary and may be running, but orchestrator cannot check it: %s%s",
@@ -283,13 +303,13 @@ check_unreachable(struct status *s)
 		if (facts != NULL && facts->sight == SIGHT_REFUSED &&
 		    facts->failing > 0 && facts->listening == 0)
 			advise_on_unusable_primary(s, c);
-		else if (facts != NULL && facts->partitioned &&
-			 facts->listening == 0)
+		else if (facts != NULL && facts->sight == SIGHT_GONE &&
+			 facts->listening == 0 && facts->refused == 0)
 			c->cure =
 			    "Restore orchestrator's access to the primary. "
-			    "If it has failed since, start replication on a replica "
-			    "with the start-replica command, which protects its relay log. "
-			    "The replica then confirms the failure";
+			    "It is failed over once a connection attempt of a replica has failed. "
+			    "If the log shows that no replica can make that attempt, "
+			    "start one with the start-replica command";
 		return;
 	}
 	if (check_vacancy(s))

@@ -225,6 +225,7 @@ struct model_server {
 	bool connected;		     /* its receiver, to feed */
 	uint64_t source_id; /* of the last source connected to; 0 after a restart */
 	bool acks;		     /* and as a semi-sync replica */
+	bool tests_source; /* it has the temporary channel of confirm-source-failure */
 	uint64_t dials_for; /* net_timeout when its receiver was started */
 	mono_t last_attempt; /* to connect */
 	mono_t dials;	    /* to a source that says nothing, since; 0: no */

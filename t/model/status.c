@@ -228,6 +228,22 @@ fill_status(const struct stmt *st, struct status_row *row)
 	return n;
 }
 
+/* A column of the temporary channel, whose attempt ends at once. */
+static const char *
+source_test_value(const struct stmt *st, const char *column)
+{
+	const struct model_server *source = model_source(st->m, st->s);
+
+	if (strcmp(column, "Channel_Name") == 0 || strcmp(column, "Connection_name") == 0)
+		return "orchestrator_test";
+	if (strcmp(column, "Last_IO_Errno") != 0)
+		return "";
+	if (source == NULL)
+		return "2005";
+	return !model_is_there(source) || source->fault == MODEL_HANGS ||
+	    model_cut_between(st->m, st->s, source) != NULL ? "2003" : "1045";
+}
+
 static void
 replica_status(struct stmt *st, bool new_names)
 {
@@ -244,9 +260,12 @@ replica_status(struct stmt *st, bool new_names)
 	}
 	for (size_t i = 0; i < n; i++)
 		columns[i] = new_names ? row[i].new_name : row[i].old_name;
-	rows_put_result(st->out, columns, n, st->s->source.host[0] != '\0');
+	rows_put_result(st->out, columns, n,
+	    (st->s->source.host[0] != '\0') + st->s->tests_source);
 	for (size_t i = 0; st->s->source.host[0] != '\0' && i < n; i++)
 		stmt_put(st, row[i].null ? NULL : row[i].value);
+	for (size_t i = 0; st->s->tests_source && i < n; i++)
+		stmt_put(st, source_test_value(st, row[i].old_name));
 }
 
 void

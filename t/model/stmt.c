@@ -295,6 +295,21 @@ run_order(struct stmt *st)
 	arena_fini(&arena);
 }
 
+/* The only named channel that a model has; status.c shows the result of its attempt. */
+static bool
+run_source_test(struct stmt *st)
+{
+	bool begins = st->text[0] == 'C' && strstr(st->text, "_USER = 'orchestrator_test'") != NULL;
+
+	if (!begins && !(st->s->tests_source && strstr(st->text, "'orchestrator_test'") != NULL))
+		return false;
+	if (stmt_may_change(st)) {
+		st->s->tests_source = strncmp(st->text, "RESET", 5) != 0;
+		stmt_ok(st);
+	}
+	return true;
+}
+
 static void
 run_one(struct stmt *st)
 {
@@ -308,6 +323,8 @@ run_one(struct stmt *st)
 		stmt_binlog_server(st);
 		return;
 	}
+	if (run_source_test(st))
+		return;
 	for (size_t i = 0; i < MEM_COUNT(asked); i++)
 		if (second == (asked[i].prefix[1] | 0x20) &&
 		    strncasecmp(st->text, asked[i].prefix,

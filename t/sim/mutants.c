@@ -26,7 +26,8 @@ static const char *const mutants[] = {
 static const struct scenario *const tables[] = { operator_scenarios,
 	repair_scenarios, gate_scenarios, history_scenarios,
 	durability_scenarios, fact_scenarios, block_scenarios,
-	read_only_scenarios, event_scenarios, flush_scenarios };
+	read_only_scenarios, event_scenarios, evidence_scenarios,
+	flush_scenarios };
 
 static void
 test_scenario(const struct scenario *scenario, const char *version)

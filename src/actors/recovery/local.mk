@@ -5,6 +5,7 @@ src_actors_libactors_a_SOURCES += \
 	%D%/recoveries.h \
 	%D%/recoveries_admit.c \
 	%D%/recoveries_deaf.c \
+	%D%/recoveries_evidence.c \
 	%D%/recoveries_confirm.c \
 	%D%/recoveries_brake.c \
 	%D%/recoveries_doubt.c \

@@ -671,6 +671,7 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	case MSG_session_lost: break; /* the next word connects anew */
 	case MSG_move_ran:
 		doubt_asked(self, ctx, m);
+		evidence_answered(self, ctx, m);
 		reconciler_answered(self, ctx, m);
 		break;
 	case MSG_moves_taken:

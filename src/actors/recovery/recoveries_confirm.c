@@ -173,6 +173,8 @@ add_facts(struct round *r, const struct recoveries *rs, struct ctx *ctx,
 	facts->members_probed = failure_members_probed(f, ctx);
 	facts->delayed = r->delay.us > 0;
 	facts->untried = r->untried_replica != NULL;
+	facts->unproven =
+	    evidence_is_missing(t, ctx, f, facts->suspicion.evidence);
 	facts->probe_outdated = is_probe_outdated(t, ctx, &f->m->health);
 	facts->vote_missing =
 	    vote_is_required(ctx, f, facts->kind) && key_valid(r->vote_subject);
@@ -341,6 +343,7 @@ trouble_confirm(struct recoveries *rs, struct ctx *ctx, struct trouble *t,
 	case CONFIRM_START_REPLICA:
 		start_replica(t, ctx, f, r.untried_replica);
 		break;
+	case CONFIRM_TEST_SOURCE: evidence_seek(t, ctx, f); break;
 	case CONFIRM_PROBE: request_probe(ctx, t); break;
 	case CONFIRM_VOTE: request_vote(t, ctx, r.vote_subject); break;
 	case CONFIRM_INTERRUPT:

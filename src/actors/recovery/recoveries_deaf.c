@@ -132,7 +132,7 @@ struct observation
 deaf_observe(struct recoveries *rs, struct ctx *ctx, struct failure *f)
 {
 	enum analysis_code code;
-	bool watching = false, *deaf;
+	bool watching = f->an->facts.partitioned, *deaf;
 	char key[KEY_TEXT_MAX];
 	uint32_t n;
 

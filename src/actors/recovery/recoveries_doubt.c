@@ -285,9 +285,8 @@ was_asked(const struct doubt *d, const struct member *r)
 	return d->everyone || strcmp(d->witness, key) == 0;
 }
 
-/* Looks up the name under which the replicas know their source. */
-static enum name_lookup
-lookup_source(struct ctx *ctx, const struct failure *f)
+enum name_lookup
+doubt_lookup_source(struct ctx *ctx, const struct failure *f)
 {
 	const struct app *app = app_of(ctx);
 
@@ -314,7 +313,7 @@ is_inconclusive(struct ctx *ctx, const struct doubt *d, const struct failure *f)
 			return false;
 		any = true;
 	}
-	return any && !witness_is_corroborated(&f->m->health, lookup_source(ctx, f));
+	return any && !witness_is_corroborated(&f->m->health, doubt_lookup_source(ctx, f));
 }
 
 /* With ObserveOnly, the check is only recorded. */
@@ -349,7 +348,7 @@ doubt_raised(struct recoveries *rs, struct ctx *ctx, struct failure *f)
 	if (!is_missed(f))
 		return;
 	d = find_or_add(rs, f->key);
-	lookup = lookup_source(ctx, f);
+	lookup = doubt_lookup_source(ctx, f);
 	if (witness_would_harm(&f->an->facts, &f->m->health, lookup) ||
 	    is_inconclusive(ctx, d, f))
 		wait = lookup == LOOKUP_PENDING ? LOOKUP_AGAIN : OWED_AGAIN;
@@ -737,7 +736,7 @@ observe_witness(struct ctx *ctx, struct doubt *d, const struct instance *witness
 	    .restart = d->asked == 0 ? RESTART_DONE :
 		d->refused ? RESTART_FAILED : RESTART_RUNNING,
 	    .corroborated = source != NULL && witness_failed_locally(witness) &&
-		witness_is_corroborated(&source->m->health, lookup_source(ctx, source)),
+		witness_is_corroborated(&source->m->health, doubt_lookup_source(ctx, source)),
 	    .hurried = d->hurried, .age = mono_sub(act_now(ctx), d->began),
 	    .attempt_age = mono_sub(act_now(ctx), d->attempt),
 	    .disconnected_for = mono_sub(act_now(ctx), d->disconnected),

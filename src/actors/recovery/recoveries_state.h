@@ -35,6 +35,19 @@ struct agreed {
 	char *votes;
 };
 
+enum { SOURCE_TESTS_MAX = 4 };
+
+/* The last round of connection attempts on temporary channels; recoveries_evidence.c. */
+struct source_test {
+	wall_t updated; /* its beginning, or its last result; unset: there was none */
+	wall_t outage; /* last_seen of the source then */
+	uint32_t serial[SOURCE_TESTS_MAX]; /* 0: not running */
+	unsigned failed, answered; /* attempts */
+	uint32_t next;	   /* index of the replica that the next round begins with */
+	wall_t unconfirmed; /* when no replica was last found to be connecting */
+	bool logged;
+};
+
 /* Where a recovery with open gates waits for admission, in the order of service. */
 enum queue { QUEUE_NONE, QUEUE_URGENT, QUEUE_CLEANUP };
 
@@ -74,6 +87,7 @@ struct trouble {
 	bool of_heir; /* that one is asked about */
 	bool unseen;  /* by this process: another node must have reached it */
 	mono_t follow_again; /* replicas are sent there, not before */
+	struct source_test test;
 	enum queue queue;
 	mono_t admitted; /* when it took a place in the window; 0: it has none */
 	bool promotes; /* the recovery that has this place */
@@ -201,6 +215,15 @@ enum analysis_code trouble_detected_code(const struct trouble *t, struct ctx *ct
 bool vote_is_required(struct ctx *ctx, const struct failure *f, enum recovery_kind kind);
 bool vote_is_valid(struct ctx *ctx, const struct agreed *vote);
 
+/* recoveries_evidence.c */
+/* Whether the suspected failure of a primary still needs a failed connection attempt. */
+bool evidence_is_missing(const struct trouble *t, struct ctx *ctx,
+    const struct failure *f, enum evidence evidence);
+/* Lets replicas make such an attempt, unless they have just done so. */
+void evidence_seek(struct trouble *t, struct ctx *ctx, const struct failure *f);
+/* Takes a move_ran, if it belongs to one of its requests. */
+void evidence_answered(struct recoveries *rs, struct ctx *ctx, const struct msg *m);
+
 /* recoveries_reconcile.c */
 /* This process begins to act; journals of earlier ones have been taken over. */
 void reconciler_start(struct recoveries *rs, struct ctx *ctx);
@@ -249,6 +272,8 @@ bool vacant_asked(struct trouble *t, struct ctx *ctx, struct failure *f);
 void vacant_open_gates(const struct trouble *t, struct judgement *j);
 
 /* recoveries_doubt.c */
+/* Looks up the name under which the replicas know their source. */
+enum name_lookup doubt_lookup_source(struct ctx *ctx, const struct failure *f);
 void doubt_raised(struct recoveries *rs, struct ctx *ctx, struct failure *f);
 /* Until the failover delay is over, and the replicas have had time to connect. */
 dur_t doubt_time_left(const struct recoveries *rs, struct ctx *ctx,

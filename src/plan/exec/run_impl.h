@@ -580,6 +580,7 @@ void reply_binlog_start(const struct lane *l, struct binlog_start *start);
 
 /* run_test_channel.c; the source is in l->target. */
 void test_channel(struct lane *l, const struct sql_account *account);
+void begin_test_channel(struct lane *l);
 void test_channel_add_removal(struct lane *l); /* to the list */
 /* Inserts that removal before the current statement; only once for each list. */
 bool test_channel_remove_first(struct lane *l);

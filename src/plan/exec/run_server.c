@@ -330,7 +330,7 @@ const struct verb_way verb_ways[VERBS] = {
 	[DO_LOCK_OUT] = { .begin = begin_change },
 	[DO_ATTACH] = { .begin = begin_change },
 	[DO_SET_CREDENTIALS] = { .begin = begin_credentials },
-	[DO_TEST_CHANNEL] = { .begin = begin_credentials },
+	[DO_TEST_CHANNEL] = { .begin = begin_test_channel },
 	[DO_TEST_IMPORT] = { .begin = begin_copy_import },
 	[DO_STOP_IMPORT] = { .begin = begin_stop_import },
 	[DO_COPY_IMPORT] = { .begin = begin_copy_import },

@@ -7,6 +7,9 @@
  * The error for that proves the login, and no event is ever received. The step
  * is only for a server without a running I/O thread, because stopping any I/O
  * thread turns off semi-sync for all channels.
+ *
+ * With TEST_OWN_SOURCE, the step confirms that the server's own source has
+ * failed. It needs no password: a source that denies the login is running.
  */
 #include "config.h"
 
@@ -17,14 +20,24 @@
 
 #include "mysql/rows.h"
 #include "plan/saved_channel.h"
+#include "topology/server_error.h"
 
 /* It sorts before every real log, so it could not acknowledge a commit. */
 #define NO_SUCH_LOG "!orchestrator-test.000001"
 #define POLL_PAUSE DUR_MS(20)
 #define CONNECT_LIMIT DUR_S(5)
 
+/*
+ * MariaDB refuses a second channel with the same host and port. Only the low 16
+ * bits of a port reach the network, so this offset names the same one.
+ */
+enum { SAME_PORT_OFFSET = 65536 };
+
 /* "Got fatal error 1236 from source", before and since MySQL 8.0. */
 enum { ERROR_READING_BINLOG = 1236, ERROR_READING_BINLOG_8 = 13114 };
+/* MySQL 8.0 reports what fails after the login with the numbers of its error
+ * log. */
+enum { ERROR_AFTER_LOGIN_FIRST = 10000 };
 
 static const struct instance *
 with_test_channel(struct lane *l)
@@ -143,6 +156,52 @@ read_io_error(struct lane *l, const char **text, const char **user)
 
 static lane_fn poll_channel;
 
+static bool
+tests_own_source(struct lane *l)
+{
+	return (lane_step(l)->number & TEST_OWN_SOURCE) != 0;
+}
+
+/* The login follows the greeting, and connection_control can delay its denial.
+ */
+static bool
+was_answered(unsigned number, const char *text)
+{
+	return number >= ERROR_AFTER_LOGIN_FIRST ||
+	       server_error_proves_life(server_error_unwrap(number, text)) ||
+	       strstr(text, "authorization packet") != NULL;
+}
+
+/*
+ * With the lowered timeout, an attempt ends with an error within a second,
+ * unless it waits for a name server.
+ */
+static void
+judge_own_source(struct lane *l, unsigned number, const char *text)
+{
+	const char *name = run_name(l->run, l->server);
+	bool late = mono_sub(l->run->now, l->wait_since).us >= CONNECT_LIMIT.us;
+	const char *source = run_name(l->run, lane_step(l)->to);
+
+	if (number == 0 && !late)
+		lane_pause(l, POLL_PAUSE, poll_channel);
+	else if (was_answered(number, text))
+		lane_fail(l, ERR_SERVER,
+		    "%s answers the connection attempt of %s, so it is "
+		    "running and is not failed over. Restore orchestrator's access to it",
+		    source, name);
+	else if (number == 0
+		     ? !l->run->world->policy->keep_net_timeout
+		     : server_error_precedes_connect(number) &&
+			   (lane_step(l)->number & TEST_NAME_IS_GONE) == 0)
+		lane_fail(l, ERR_UNREACHABLE,
+		    "%s has not reached the network, so it is "
+		    "not known whether %s is running. Check DNS on that replica: %.200s",
+		    name, source, number == 0 ? "timeout" : text);
+	else
+		remove_channel(l);
+}
+
 static void
 on_polled(struct lane *l)
 {
@@ -155,6 +214,10 @@ on_polled(struct lane *l)
 		return;
 	}
 	number = read_io_error(l, &text, &user);
+	if (tests_own_source(l)) {
+		judge_own_source(l, (unsigned)number, text);
+		return;
+	}
 	run_note_denial(l, number, user, text, true);
 	if (number == ERROR_READING_BINLOG || number == ERROR_READING_BINLOG_8)
 		remove_channel(l);
@@ -182,8 +245,13 @@ static void
 on_started(struct lane *l)
 {
 	l->wait_since = l->run->now;
+	if (l->trouble.code == ERR_NONE && tests_own_source(l))
+		run_forget_before(l->run, BEFORE_NET_TIMEOUT, l->server);
 	if (l->trouble.code == ERR_NONE)
 		poll_channel(l);
+	else if (tests_own_source(l))
+		lane_fail(l, ERR_UNSUPPORTED,
+		    "cannot start a temporary channel: %s", l->trouble.text);
 	else if (l->unknown)
 		lane_fail(l, l->trouble.code, "%s", l->trouble.text);
 	else
@@ -224,4 +292,57 @@ test_channel(struct lane *l, const struct sql_account *account)
 	list_add(l, buf_text(&b));
 	buf_fini(&b);
 	list_send(l, on_account_set);
+}
+
+static void
+start_own_source_test(struct lane *l)
+{
+	const struct instance *in = with_test_channel(l);
+	bool any;
+	const char *timeout =
+	    l->reply->code == ERR_NONE ? reply_value(l, &any) : NULL;
+	struct sql_source source = { .heartbeat = "",
+		.by = BY_FILE,
+		.at = { .file = NO_SUCH_LOG, .pos = 4 },
+		.key = { in->source_host_raw,
+		    in->source_key.port +
+			(sql_is_mariadb(in) ? SAME_PORT_OFFSET : 0) } };
+	struct buf b = { 0 };
+
+	if (timeout == NULL) {
+		lane_fail(l, ERR_UNSUPPORTED, "cannot read %s: %s",
+		    sql_net_timeout(in), l->reply->error);
+		return;
+	}
+	run_before(l, BEFORE_TEST_CHANNEL, l->server);
+	list_begin(l);
+	sql_credentials(
+	    &b, in, &(struct sql_account){ .user = CHANNEL_TEST_NAME });
+	list_add(l, buf_text(&b));
+	buf_reset(&b);
+	sql_change_source(&b, in, &source);
+	list_add(l, buf_text(&b));
+	buf_reset(&b);
+	if (l->run->world->policy->keep_net_timeout) {
+		sql_threads(&b, in, SQL_START_RECEIVER);
+	} else {
+		run_before(l, BEFORE_NET_TIMEOUT, l->server)->number =
+		    strtoll(timeout, NULL, 10);
+		sql_start_briefly(&b, in);
+	}
+	list_add(l, buf_text(&b));
+	buf_fini(&b);
+	list_send(l, on_started);
+}
+
+void
+begin_test_channel(struct lane *l)
+{
+	if (!tests_own_source(l))
+		begin_credentials(l);
+	else
+		lane_query(l, l->server,
+		    arena_printf(&l->arena, "SELECT @@global.%s",
+			sql_net_timeout(run_in(l->run, l->server))),
+		    lane_left(l), false, start_own_source_test);
 }

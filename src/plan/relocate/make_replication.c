@@ -4,11 +4,14 @@
 
 #include <string.h>
 
+#include "analysis/witness.h"
 #include "plan/make.h"
 #include "plan/rules/relay_log.h"
 #include "topology/position/coord.h"
 
 enum { DELAY_MAX_S = 2147483647 }; /* as the servers have it */
+
+#define SOURCE_TEST_LIMIT DUR_S(15)
 
 /* A step that is all of the plan. */
 static enum err_code
@@ -116,6 +119,33 @@ make_restart_receiver(struct making *m)
 		.to = PLAN_NOBODY, .limit = MAKE_HASTE,
 		.why = "test the connection to the source" });
 	m->p->brief = true;
+	return ERR_NONE;
+}
+
+/*
+ * Succeeds if a connection attempt on a temporary channel fails. ERR_SERVER: the source
+ * has answered. number: 0 or TEST_NAME_IS_GONE.
+ */
+enum err_code
+make_confirm_source_failure(struct making *m)
+{
+	const struct member *r;
+	enum err_code code = make_replica(m, m->r->server, &r);
+	unsigned server;
+
+	if (code != ERR_NONE)
+		return code;
+	if (!witness_can_test(r->in))
+		return err_set(m->err, ERR_UNSUPPORTED, "%s cannot test its source "
+		    "without disturbing replication", make_name(m, r->in->key));
+	m->p->brief = true;
+	m->p->title = plan_text(m->p, "confirm the failure of %s from %s",
+	    make_name(m, r->in->source_key), make_name(m, r->in->key));
+	server = make_server(m, r);
+	make_step(m, (struct step){ .verb = DO_TEST_CHANNEL, .server = server,
+		.to = make_named(m, r->in->source_key), .needs = MUST(REPLICA),
+		.number = TEST_OWN_SOURCE | m->r->number, .limit = SOURCE_TEST_LIMIT,
+		.why = "only a failed connection attempt justifies a failover" });
 	return ERR_NONE;
 }
 
