@@ -33,6 +33,7 @@ sub request_with {
 	my ($change, @arguments) = @_;
 	Topology::write_file("$dir/client.conf", $change->("ORCHESTRATOR_API=http://127.0.0.1:1\n"));
 	Topology::write_file("$dir/client-login.conf", $change->("ORCHESTRATOR_AUTH_USER=admin\nORCHESTRATOR_AUTH_PASSWORD=a b=#c\n"));
+	Topology::write_file("$dir/request", q{});
 	my $output = Topology::output('bash', "$dir/client", @arguments ? @arguments : qw(-c clusters));
 	return $output =~ s/^client\[\d+\]//gmr . Topology::read_file("$dir/request");
 }
@@ -42,14 +43,24 @@ like($expected, qr{(?=.*admin:a b=#c")(?=.*http://127[.]0[.]0[.]1:1/api/clusters
 for my $variant (pairs
     CRLF => sub { shift =~ s/\n/\r\n/gr },
     'a byte order mark' => sub { "\xef\xbb\xbf" . shift },
-    'UTF-16' => sub { encode('UTF-16LE', "\x{feff}" . shift =~ s/\n/\r\n/gr) },
+    CR => sub { shift =~ tr/\n/\r/r },
+    'a comment after each quoted value' => sub { shift =~ s/=(.*)/="$1" # since "May"/gr },
     export => sub { shift =~ s/^/export /gmr },
     spaces => sub { shift =~ s/^(\w+)=(.*)/ $1 = $2 \t/gmr },
-    'a comment after the address' => sub { shift =~ s/(API=.*)/$1 # our nodes/r },
+    'a comment after the address and the user' => sub { shift =~ s/((?:API|USER)=.*)/$1  # ours/gr },
     quotes => sub { shift =~ s/=(.*)/="$1"/gr },
     'a comment, and no last newline' => sub { "# Our nodes\n\n" . shift =~ s/\n\z//r }) {
 	is(request_with($variant->[1]), $expected, $variant->[0]);
 }
-like(request_with(sub { "API: here\n" . shift }), qr/client[.]conf: a line is ignored/, 'another line is reported');
+for my $case (
+    [ 'another line', sub { "API: here\n" . shift }, qr/client[.]conf, line 1: the line is ignored/ ],
+    [ 'a misspelled name', sub { shift =~ s/PASSWORD/PASWORD/r }, qr/login[.]conf, line 2: ORCHESTRATOR_AUTH_PASWORD is ignored/ ],
+    [ 'a variable that the file cannot set', sub { "ORCHESTRATOR_TOKEN=a\n" . shift }, qr/line 1: ORCHESTRATOR_TOKEN is ignored/ ],
+    [ 'a comment after a password without quotes', sub { shift =~ s/(#c)/$1 # since May/r }, qr/line 2: .* Put the password in quotes/ ],
+    [ 'an unclosed quote', sub { shift =~ s/=admin/="admin/r }, qr/line 1: ORCHESTRATOR_AUTH_USER begins with a quote/ ],
+    [ 'a no-break space', sub { shift =~ s/admin/admin\xc2\xa0/r }, qr/line 1: ORCHESTRATOR_AUTH_USER contains a no-break space/ ],
+    [ 'UTF-16', sub { encode('UTF-16LE', "\x{feff}" . shift) }, qr/client[.]conf: the file is encoded in UTF-16[^\n]*\n?\z/ ]) {
+	like(request_with($case->[1]), $case->[2], "$case->[0] is reported");
+}
 like(request_with(sub { shift }, qw(-c search -i), 'a b' x 20_000), qr/=(?:a%20b){20000}$/m, 'a long operand is encoded whole');
 done_testing();
