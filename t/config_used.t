@@ -29,6 +29,7 @@ rule_of() {
 	cluster_policies | credential_set | credential_sets) echo config_for_cluster ;;
 	cluster_name_to_alias) echo config_cluster_alias ;;
 	backend_db) echo 'rules\.on_server' ;;
+	trusted_addresses) echo config_trusts_address ;;
 	*) tr -d '\n' <src/config/compile.c |
 		grep -o "CFG_$1, [A-Z_]*,[[:space:]]*RULE([a-z_]*)" |
 		sed 's/.*RULE(\(.*\))/(rules(\\.|->)|r->)\1/' ;;

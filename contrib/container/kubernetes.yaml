@@ -8,7 +8,7 @@ data:
   base.json: |
     {
       "ListenAddress": ":3000",
-      "AuthenticationMethod": "multi",
+      "AuthenticationMethod": "basic",
       "HTTPAuthUser": "admin",
       "HTTPAuthPassword": "${ORCHESTRATOR_AUTH_PASSWORD}",
       "BackendDB": "sqlite",

@@ -8,6 +8,7 @@ src_base_libbase_a_SOURCES = \
 	%D%/digest.h \
 	%D%/err.c %D%/err.h \
 	%D%/events.c %D%/events.h \
+	%D%/ip.c %D%/ip.h \
 	%D%/json.c %D%/json.h \
 	%D%/log.c %D%/log.h \
 	%D%/mem.c %D%/mem.h \

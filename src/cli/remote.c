@@ -71,6 +71,13 @@ perform(CURL *curl, const struct config *c, bool here, const char *url,
 	if (here && *c->listen_socket != '\0')
 		curl_easy_setopt(curl, CURLOPT_UNIX_SOCKET_PATH,
 		    c->listen_socket);
+	/* Without a login, loopback is trusted, but ListenAddress is not. */
+	else if (here)
+		curl_easy_setopt(curl, CURLOPT_INTERFACE,
+		    c->listen_address[0] == '[' &&
+		    strncmp(c->listen_address, "[::]", 4) != 0 &&
+		    strchr(c->listen_address, '.') == NULL ? "host!::1" :
+		    "host!127.0.0.1");
 	if (c->rules.auth != AUTH_NONE) {
 		curl_easy_setopt(curl, CURLOPT_HTTPAUTH, CURLAUTH_BASIC);
 		curl_easy_setopt(curl, CURLOPT_USERNAME, c->http_auth_user);

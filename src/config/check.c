@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "config/build.h"
 #include "config/policy.h"
+#include "config/trusted.h"
 #include "topology/key.h"
 
 int64_t
@@ -501,6 +502,7 @@ config_check(struct config *c, struct err *err)
 		check_backend_host,
 		config_check_values,
 		check_auth,
+		config_check_trusted,
 		check_dead_instances,
 		config_check_proxysql,
 	};

@@ -26,6 +26,7 @@ src_config_libconfig_a_SOURCES = \
 	%D%/sections.c \
 	%D%/show.c \
 	%D%/suggest.c \
+	%D%/trusted.c %D%/trusted.h \
 	%D%/values.h
 
 LIBS_CONFIG = src/config/libconfig.a $(LIBS_TOPOLOGY) $(JANSSON_LIBS) \

@@ -131,35 +131,45 @@ allows_every_user(const struct config *c)
 	return false;
 }
 
+/* An empty list states that no other host needs access. */
+static bool
+lists_trusted_hosts(const struct config *c)
+{
+	return config_given(c, CFG_trusted_addresses);
+}
+
 static void
 review_api(const struct config *c, struct buf *out)
 {
 	bool exposed = has_tcp(c) && !is_loopback(c->listen_address) &&
 		       !has_client_certificates(c);
 
+	if (has_password_auth(c) && c->http_auth_password[0] == '\0')
+		text_line(out,
+		    "HTTPAuthPassword is empty, so every login as HTTPAuthUser is refused. "
+		    "Set a password, or remove AuthenticationMethod");
 	if (c->read_only)
 		return;
-	if (c->rules.auth == AUTH_NONE && exposed)
+	if (c->rules.auth == AUTH_NONE && exposed && !lists_trusted_hosts(c))
 		text_line(out,
-		    "Authentication is off: anyone who can reach %s can change servers. "
-		    "Set AuthenticationMethod, or set ListenAddress to a loopback address",
-		    c->listen_address);
-	if (has_password_auth(c) && c->http_auth_password[0] == '\0')
-		buf_str(out, "HTTPAuthPassword is empty: anyone who knows "
-			     "HTTPAuthUser can change servers\n");
+		    "Authentication is off, so changes from other hosts than the orchestrator nodes are refused, "
+		    "and promotions ignore load balancers that are not in ProxyCheckAddresses. "
+		    "Set AuthenticationMethod, or list those hosts, as in \"TrustedAddresses\": [\"10.0.0.0/8\"]. "
+		    "If browsers use an alias of this node, add \"http://ALIAS\"");
 	if (has_proxy_auth(c) && allows_every_user(c))
 		text_line(out,
 		    "PowerAuthUsers contains \"*\" (the default): "
-		    "every request can change servers, even without a user name%s. "
+		    "every user of the proxy can change servers%s. "
+		    "Changes without a user name in %s are refused. "
 		    "List the users, or set it to []",
 		    c->power_auth_groups.count > 0
 			? ", and PowerAuthGroups has no effect"
-			: "");
-	if (has_proxy_auth(c) && exposed)
+			: "",
+		    c->auth_user_header);
+	if (has_proxy_auth(c) && exposed && !lists_trusted_hosts(c))
 		text_line(out,
-		    "AuthenticationMethod is proxy: anyone who can reach %s directly can claim any "
-		    "user name. Allow connections only from the proxy and from other orchestrator nodes",
-		    c->listen_address);
+		    "AuthenticationMethod is proxy, but changes through a proxy on another host are refused. "
+		    "List its address, as in \"TrustedAddresses\": [\"10.0.0.5\"]");
 }
 
 static void
@@ -169,9 +179,9 @@ review_raft(const struct config *c, struct buf *out)
 		return;
 	if (c->raft_secret[0] == '\0' && !c->raft_use_tls)
 		text_line(out,
-		    "RaftSecret is empty: anyone who can reach %s can act as a member of the raft group. "
-		    "Set RaftSecret or RaftUseTLS on all nodes",
-		    c->raft_bind);
+		    "RaftSecret is empty, so raft accepts only the addresses of its nodes, and any process on those hosts "
+		    "can act as a member. A node behind NAT is rejected unless TrustedAddresses has its address. "
+		    "Set RaftSecret or RaftUseTLS on all nodes");
 	if (!config_given(c, CFG_raft_bind) && c->raft_nodes.count > 1)
 		text_line(out,
 		    "RaftBind is not set, so nodes on other hosts cannot connect: the default is %s",

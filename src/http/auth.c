@@ -163,11 +163,28 @@ groups_member(const struct auth *a, const char *user)
 }
 
 static void
+refuse_address(struct auth_out *out, const char *condition, const char *address)
+{
+	if (strcmp(address, AUTH_UNKNOWN_ADDRESS) == 0)
+		snprintf(out->refusal, sizeof out->refusal, "%s %s. Let the proxy "
+		    "send the IP address of its client in X-Forwarded-For, or "
+		    "use a named token", condition, address);
+	else
+		snprintf(out->refusal, sizeof out->refusal, "%s %s. To allow that "
+		    "address, set or extend \"TrustedAddresses\": [\"%s\"] on "
+		    "every node, and reload the configuration", condition,
+		    address, address);
+}
+
+static void
 check_none(const struct auth *a, const struct auth_in *in, struct auth_out *out)
 {
 	(void)a;
-	(void)in;
-	out->authorized = true;
+	out->authorized = in->untrusted == NULL;
+	out->operator_reads = true;
+	if (!out->authorized)
+		refuse_address(out, "without a login (AuthenticationMethod or a "
+		    "named token), write access is refused from", in->untrusted);
 }
 
 static void
@@ -183,12 +200,13 @@ check_basic(const struct auth *a, const struct auth_in *in,
 	user_same = same_text(user, a->config->http_auth_user);
 	password_same = same_text(password, a->config->http_auth_password);
 	OPENSSL_cleanse(password, sizeof password);
-	if (user_same & password_same)
+	if (user_same & password_same && a->config->http_auth_password[0] != '\0')
 		out->authorized = true;
 	else if (a->config->rules.auth != AUTH_MULTI ||
 	    strcmp(user, READ_ONLY_USER) != 0)
 		return;
 	out->challenge = false;
+	out->logged_in = true;
 	strcpy(out->user, user);
 }
 
@@ -199,15 +217,29 @@ check_proxy(const struct auth *a, const struct auth_in *in,
 {
 	const struct config *c = a->config;
 
-	if (in->proxy_user.len < AUTH_USER_MAX &&
+	out->operator_reads = list_has(&c->power_auth_users, "*");
+	if (in->untrusted != NULL && in->proxy_user.len > 0) {
+		refuse_address(out, "a user name in AuthUserHeader is not "
+		    "accepted from", in->untrusted);
+		return;
+	}
+	if (in->proxy_user.len > 0 && in->proxy_user.len < AUTH_USER_MAX &&
 	    memchr(in->proxy_user.data, 0, in->proxy_user.len) == NULL) {
 		memcpy(out->user, in->proxy_user.data, in->proxy_user.len);
 		out->user[in->proxy_user.len] = '\0';
 	}
-	out->authorized = list_has(&c->power_auth_users, "*");
-	if (out->authorized || out->user[0] == '\0')
+	out->logged_in = out->user[0] != '\0';
+	if (!out->logged_in) {
+		/* With a list of users, the plain refusal needs no reason. */
+		if (out->operator_reads)
+			snprintf(out->refusal, sizeof out->refusal, "the request "
+			    "has no user name in %.100s. Send it through the "
+			    "authenticating proxy, or use a named token",
+			    c->auth_user_header);
 		return;
-	out->authorized = list_has(&c->power_auth_users, out->user) ||
+	}
+	out->authorized = list_has(&c->power_auth_users, "*") ||
+	    list_has(&c->power_auth_users, out->user) ||
 	    (in->writes && groups_member(a, out->user));
 }
 
@@ -248,6 +280,7 @@ check_token(const struct auth *a, const struct auth_in *in,
 	out->authorized = a->token != NULL &&
 	    split_token(auth_cookie(in->cookie, AUTH_TOKEN_COOKIE), public, secret) &&
 	    !named_token_is_secret(secret) && a->token(a->token_arg, public, secret);
+	out->logged_in = out->authorized;
 	OPENSSL_cleanse(secret, sizeof secret);
 }
 
@@ -270,7 +303,7 @@ check_named_token(const struct auth *a, const struct auth_in *in,
 	out->named_token = presented && strlen(name) < AUTH_USER_MAX &&
 	    a->token != NULL && a->token(a->token_arg, name, secret);
 	OPENSSL_cleanse(secret, sizeof secret);
-	out->authorized = out->named_token;
+	out->authorized = out->logged_in = out->named_token;
 	out->challenge = in_header && !out->named_token;
 	if (out->named_token)
 		strcpy(out->user, name);
@@ -290,9 +323,12 @@ auth_check(const struct auth *a, const struct auth_in *in, struct auth_out *out)
 	};
 
 	assert(a->config->rules.auth < MEM_COUNT(check));
-	out->user[0] = '\0';
+	out->user[0] = out->refusal[0] = '\0';
+	out->operator_reads = false;
 	if (!check_named_token(a, in, out))
 		check[a->config->rules.auth](a, in, out);
-	if (a->config->read_only)
-		out->authorized = false;
+	if (a->config->read_only) {
+		out->authorized = out->operator_reads = false;
+		out->refusal[0] = '\0';
+	}
 }

@@ -18,10 +18,13 @@
 #include "http/http.h"
 
 #define AUTH_TOKEN_COOKIE "access-token"
+/* In place of an address that a forwarding header does not reveal. */
+#define AUTH_UNKNOWN_ADDRESS "an unknown address"
 
 enum {
 	AUTH_USER_MAX = 128,	   /* bytes of a user's name, NUL included */
 	AUTH_HEADER_MAX = 1024,	   /* longer credentials are refused unread */
+	AUTH_REFUSAL_MAX = 400,	   /* bytes of the reason for a refusal */
 	AUTH_GROUPS_KEPT = 64,	   /* users whose groups are remembered */
 	AUTH_GROUPS_KEPT_S = 60,   /* for that long */
 	AUTH_USER_GROUPS_MAX = 256 /* groups of one user that are looked at */
@@ -33,6 +36,11 @@ struct auth_in {
 	struct strv cookie;	   /* Cookie */
 	struct strv proxy_user;	   /* the header that AuthUserHeader names */
 	bool writes;		   /* the operation needs authorisation */
+	/*
+	 * Its address if that is not trusted, else NULL: of the caller without
+	 * a method, and of the sender with "proxy"; see trust.h.
+	 */
+	const char *untrusted;
 };
 
 struct auth_out {
@@ -40,6 +48,10 @@ struct auth_out {
 	bool authorized; /* may change things; only looked into when in->writes */
 	char user[AUTH_USER_MAX]; /* "" when unknown */
 	bool named_token; /* the user is one, and its role limits "authorized" */
+	bool logged_in;	  /* it has a valid login or token */
+	/* As in struct op_who; an empty refusal is none. */
+	bool operator_reads;
+	char refusal[AUTH_REFUSAL_MAX];
 };
 
 /* One per thread: asking the system for groups is slow, so it is remembered. */

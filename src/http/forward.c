@@ -16,8 +16,7 @@
 #include "actors/consensus/consensus.h"
 #include "http/origin.h"
 #include "http/reply.h"
-
-#define MARK "x-orchestrator-forwarded"
+#include "http/trust.h"
 
 /* Of the HTTP thread, once it has forwarded a request. */
 static _Thread_local struct ctx *forwarder;
@@ -54,8 +53,8 @@ pass_on(h2o_req_t *req, const char *uri)
 	/* Their being there keeps it from our own handlers; where it goes is
 	 * in the authority, and TLS follows from the scheme. */
 	memset(to, 0, sizeof *to);
-	h2o_add_header_by_str(&req->pool, &req->headers, MARK, strlen(MARK), 0,
-	    MARK, "1", 1);
+	h2o_add_header_by_str(&req->pool, &req->headers, FORWARDED_MARK,
+	    strlen(FORWARDED_MARK), 0, FORWARDED_MARK, "1", 1);
 	/* The origin was checked here, and the leader has another Host. */
 	h2o_add_header_by_str(&req->pool, &req->headers, ORIGIN_PROOF_HEADER,
 	    strlen(ORIGIN_PROOF_HEADER), 0, ORIGIN_PROOF_HEADER, "1", 1);
@@ -71,7 +70,7 @@ http_original_client(h2o_req_t *req, const char *peer)
 	size_t skip = from.len > CLAIM_MAX ? from.len - CLAIM_MAX : 0;
 	char *text;
 
-	if (from.len == 0)
+	if (from.len == 0 || !trust_peer(req))
 		return peer;
 	text = h2oc_pool_alloc(&req->pool, TEXT_MAX);
 	snprintf(text, TEXT_MAX, "%.*s via %s", (int)(from.len - skip), from.data + skip, peer);
@@ -95,7 +94,8 @@ http_forward(struct conn *c, h2o_req_t *req, const char *op)
 	if (r->leader_uri[0] == '\0' && !r->by_lease && strcmp(op, "discover") == 0)
 		http_send_unavailable(c, req, "Unauthorized",
 		    "\"the raft group has no leader\"");
-	else if (r->leader_uri[0] == '\0' || http_header_value(req, MARK).len > 0)
+	else if (r->leader_uri[0] == '\0' ||
+	    http_header_value(req, FORWARDED_MARK).len > 0)
 		http_send_busy(c, req, !r->by_lease ? "the raft group has no leader" :
 		    r->leader[0] != '\0' && r->leader_token[0] == '\0' ?
 		    "orchestrator 3 is still the active node" : "no node is active");

@@ -21,7 +21,8 @@ src_http_libhttp_a_SOURCES = \
 	%D%/server.c %D%/server.h \
 	%D%/stream.c \
 	%D%/target.c %D%/target.h \
-	%D%/tls.c %D%/tls.h
+	%D%/tls.c %D%/tls.h \
+	%D%/trust.c %D%/trust.h
 nodist_src_http_libhttp_a_SOURCES = %D%/web_files.c
 
 # The pages, compiled in (share/web/local.mk).

@@ -40,10 +40,10 @@ has_host(struct strv url, struct strv host)
  * Browsers name Gecko in a User-Agent that pages cannot change. "Mozilla" is no
  * evidence, because PowerShell and other script clients send it too.
  */
-static bool
-is_browser(const struct origin_headers *h)
+bool
+origin_is_browser(struct strv user_agent)
 {
-	return find(h->user_agent, "Gecko") != NULL;
+	return find(user_agent, "Gecko") != NULL;
 }
 
 bool
@@ -60,5 +60,5 @@ origin_may_be_foreign(const struct origin_headers *h)
 	if (h->referer.len > 0)
 		return !has_host(h->referer, h->host);
 	/* A page can suppress Referer. */
-	return is_browser(h);
+	return origin_is_browser(h->user_agent);
 }

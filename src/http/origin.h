@@ -17,6 +17,8 @@ struct origin_headers {
 	struct strv proof;	/* ORIGIN_PROOF_HEADER */
 };
 
+bool origin_is_browser(struct strv user_agent);
+
 /* Whether a page of another origin may have made a browser send the request. */
 bool origin_may_be_foreign(const struct origin_headers *h);
 

@@ -12,6 +12,7 @@
 #include "http/origin.h"
 #include "http/reply.h"
 #include "http/target.h"
+#include "http/trust.h"
 #include "topology/host.h"
 
 #define NOT_FOUND "404 page not found\n"
@@ -25,12 +26,18 @@
 	"orchestrator. In a script or portal, send the header " \
 	"\"X-Requested-With: 1\" and no Sec-Fetch-Site, or use " \
 	"orchestrator-client\n"
+#define FOREIGN_HOST "403 Forbidden: %s is not a known name of this node, " \
+	"and the request has no login. Use the host name or IP address of " \
+	"the node. To allow that name, set or extend \"TrustedAddresses\": " \
+	"[\"http://%s\"] on every node, and reload the configuration\n"
 #define HEADERS_TOO_LARGE "400 Bad Request: a request can have at most 100 " \
 	"headers, of 408 KiB in total\n"
 #define REQUESTS_FULL "too much memory is used by running requests"
 
 /* No path that is served without a password is longer. */
 enum { PUBLIC_PATH_MAX = 2048 };
+
+enum { LOG_REFUSAL_EVERY_MS = 10000 }; /* on each thread */
 
 enum method { METHOD_GET, METHOD_HEAD, METHOD_POST, METHOD_OTHER };
 
@@ -207,12 +214,48 @@ authorize(struct thread *t, h2o_req_t *req, bool writes, struct auth_out *out)
 {
 	const struct config *config = http_thread_config(t);
 	struct auth_in in = { http_header_value(req, "authorization"),
-		token_cookie_header(req), { "", 0 }, writes };
+		token_cookie_header(req), { "", 0 }, writes, NULL };
 
-	if (config->rules.auth == AUTH_PROXY)
+	if (config->rules.auth == AUTH_PROXY) {
 		in.proxy_user = header_value_any_case(req,
 		    config->auth_user_header);
+		in.untrusted = trust_untrusted_sender(req);
+	} else if (config->rules.auth == AUTH_NONE) {
+		in.untrusted = trust_untrusted_caller(req);
+	}
 	authorize_as(t, &in, out);
+}
+
+/* Shows the operator which scripts still need a login or a trusted address. */
+static void
+log_refusal(struct thread *t, struct op_call *op, const struct auth_out *who)
+{
+	if (who->refusal[0] == '\0' || op_admit(op, NULL) != ERR_DENIED ||
+	    h2o_now(t->loop) - t->refusal_logged < LOG_REFUSAL_EVERY_MS)
+		return;
+	t->refusal_logged = h2o_now(t->loop);
+	log_line(LOG_WARNING, "Refused the request %s: %s", op_name(op_of(op)),
+	    who->refusal);
+}
+
+/* Answers a browser that may have been led here by DNS rebinding. */
+static bool
+refuse_foreign_host(struct thread *t, h2o_req_t *req)
+{
+	const size_t room = sizeof FOREIGN_HOST + 2 * HOST_MAX;
+	const char *host = trust_foreign_host(req);
+	struct auth_out who;
+	char *text;
+
+	if (host == NULL)
+		return false;
+	authorize(t, req, false, &who);
+	if (who.logged_in || who.challenge)
+		return false;
+	text = h2oc_pool_alloc(&req->pool, room);
+	snprintf(text, room, FOREIGN_HOST, host, host);
+	http_send_text(req, 403, text);
+	return true;
 }
 
 static bool
@@ -246,15 +289,18 @@ handle_op(struct conn *c, h2o_req_t *req, const struct target *target,
 		authorize(t, req, true, &who);
 	denied = who.challenge && !(flags & OP_PUBLIC);
 	why = busy(c, req, op);
-	if (op != NULL && !denied)
+	if (op != NULL && !denied) {
 		fill_call(req, op, &(struct op_who){ who.authorized, who.user,
-		    "" });
+		    "", who.refusal[0] != '\0' ? who.refusal : NULL,
+		    who.operator_reads });
+		log_refusal(t, op, &who);
+	}
 	if (op != NULL && who.named_token)
 		op_restrict_to_token(op);
 	/* A proxy with wrong credentials keeps stale routing, which is reported. */
 	if (op != NULL && denied && op_is_proxy_check(op) &&
 	    req->path.len + req->entity.len <= PUBLIC_PATH_MAX) {
-		fill_call(req, op, &(struct op_who){ false, "", "" });
+		fill_call(req, op, &(struct op_who){ .user = "", .client = "" });
 		op_proxy_check_denied(op);
 	}
 	if (denied)
@@ -293,7 +339,7 @@ sign_in(struct thread *t, h2o_req_t *req)
 	struct auth_out who;
 
 	authorize_as(t, &(struct auth_in){ http_header_value(req, "authorization"),
-	    { "", 0 }, { "", 0 }, false }, &who);
+	    { "", 0 }, { "", 0 }, false, NULL }, &who);
 	if (is_cross_site(req))
 		http_send_text(req, 403, CROSS_SITE);
 	else if (token.len > 0 && !who.named_token)
@@ -328,7 +374,7 @@ handle_token(struct conn *c, h2o_req_t *req, enum method method)
 	else {
 		struct op_call *op = ops_open(t->ops, "acquire-token");
 
-		fill_call(req, op, &(struct op_who){ false, who.user, "" });
+		fill_call(req, op, &(struct op_who){ .user = who.user, .client = "" });
 		http_call_run(c, req, op, true);
 	}
 }
@@ -418,6 +464,8 @@ handle_request(h2o_req_t *req, void *unused)
 		http_send_text(req, 401, "401 no valid client certificate\n");
 		return;
 	}
+	if (target.kind != TARGET_TOKEN && refuse_foreign_host(t, req))
+		return;
 	switch (target.kind) {
 	case TARGET_OP: handle_op(c, req, &target, method_of(req)); break;
 	case TARGET_TOKEN: handle_token(c, req, method_of(req)); break;

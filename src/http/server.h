@@ -124,6 +124,7 @@ struct thread {
 	const struct config_shared *config; /* NULL: http->arg.config counts */
 	uint64_t config_version;
 	struct auth_groups groups;
+	uint64_t refusal_logged; /* h2o_now() of the last refused change in the log */
 };
 
 struct http {
@@ -147,7 +148,7 @@ int http_request(h2o_handler_t *self, h2o_req_t *req);
 
 /* forward.c: to the leader of the raft group.  false: this node does it. */
 bool http_forward(struct conn *c, h2o_req_t *req, const char *op);
-/* "ADDRESS via PEER" for a forwarded request, else the peer. Only the peer is certain. */
+/* "ADDRESS via PEER" for a request that a trusted peer has forwarded, else the peer. */
 const char *http_original_client(h2o_req_t *req, const char *peer);
 
 /* ---- call.c ---- */

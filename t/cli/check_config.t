@@ -29,7 +29,8 @@ sub check { my ($config, @flags) = @_; return run($config, qw(-c check-config), 
 my %raft = (RaftEnabled => \1, RaftDataDir => $dir);
 like(check({}, '-strict'), qr/failover of primaries is off.*Warnings: 0\nstatus 0/s, 'no warning');
 like(check({ Nonsense => 1 }, '-strict'), qr/Warnings: 1\nstatus 1/, '-strict fails on a warning');
-for ([ { ListenAddress => ':3000' }, 'Authentication is off: anyone who can reach :3000' ],
+for ([ { ListenAddress => ':3000' }, 'list those hosts, as in "TrustedAddresses": ["10.0.0.0/8"]' ],
+    [ { ListenAddress => ':3000', AuthenticationMethod => 'proxy', PowerAuthUsers => ['dba'] }, 'a proxy on another host are refused' ],
     [ { RecoverMasterClusterFilter => ['*'] }, 'did you mean RecoverMasterClusterFilters' ],
     [ { MySQLTopologyUser => undef }, 'MySQLTopologyUser is not set' ],
     [ { DiscoverySeeds => ['db1:3306, db2:3306'] }, 'give each server a string of its own' ],
@@ -51,6 +52,10 @@ for ([ { ListenAddress => ':3000' }, 'Authentication is off: anyone who can reac
 	my ($config, $warning) = @$_;
 	like(check($config), qr/^Warning: [^\n]*\Q$warning\E.*Warnings: 1\nstatus 0/ms, $warning);
 }
+like(check({ ListenAddress => ':3000', TrustedAddresses => $_ }), qr/Warnings: 0/, "TrustedAddresses: @{$_}")
+    for [], [qw(10.0.0.0/8 10.1.2.3 fd00::/8 ::ffff:10.0.0.1 http://orc.example.com https://orc:3000/)];
+like(check({ TrustedAddresses => [$_] }), qr/TrustedAddresses: "\Q$_\E" is not an IP address.*status 1/s, "TrustedAddresses refuses \"$_\"")
+    for q{}, '10.0.0.1, 10.0.0.2', qw(* ops1.example.com 10.0.0.0/33 10.0.0.0/ 10.0.0/8 10.0.0.0/255.0.0.0 10.0.0.1:3000 ::/129 http://);
 like(check({ PostFailoverProcesses => [q(awk '{print}' ${myFile} {a,b} {failedHost} {slaveHosts} | jq '{host}')] }),
     qr/Warnings: 0/, 'other braces in a hook');
 like(check({ PreFailoverProcesses => ['a'] }, '-strict'),

@@ -480,7 +480,7 @@ do_api(struct simulation *sim, const struct request *r)
 	if (r->text[length] == '?')
 		op_query_set(
 		    call, r->text + length + 1, strlen(r->text + length + 1));
-	op_who_set(call, &(struct op_who){ true, "dba", "" });
+	op_who_set(call, &(struct op_who){ .authorized = true, .user = "dba" });
 	ops_start(call, keep_reply, (void *)&reply);
 	while (reply == NULL && stage_now(sim->stage).us < deadline.us) {
 		pass_time(sim, STEP_MS / 5);

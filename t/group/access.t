@@ -14,16 +14,7 @@ use Test::More;
 
 plan skip_all => Daemon::missing() if Daemon::missing();
 
-# The routes name a server on a loopback port where nothing listens.
-my $closed = Topology::free_port('127.0.0.1', {});
-
-sub value_for {
-	my ($name) = @_;
-	return $name =~ /port$/i ? $closed : $name =~ /host|^key$/i ? '127.0.0.1'
-	    : $name =~ /^(?:addr|node|cluster\w+)$/ ? "127.0.0.1:$closed" : 1;
-}
-
-my @routes = map { $_->{path} =~ s/:(\w+)/value_for($1)/ger } grep { $_->{flags} !~ /OP_SAFE/ } Routes::all();
+my @routes = Routes::paths(Topology::free_port('127.0.0.1', {}), sub { shift->{flags} !~ /OP_SAFE/ });
 cmp_ok(scalar @routes, '>', 130, 'they have many changing routes');
 # These move the leadership; each is called last, on a node in a known role.
 my $ELECTION = qr/^(?:reelect|grab-election|raft-yield)/;

@@ -27,7 +27,7 @@ static const struct {
 	const char *user;
 	const char *what;
 } row[] = {
-	{ "{}", "", "", "", MAY, "", "no method: everybody may" },
+	{ "{}", "", "", "", MAY, "", "no method: a trusted caller may" },
 	{ "{}", BASIC_WRONG, "", "", MAY, "", "no method: nothing is looked at" },
 	{ "{\"ReadOnly\":true}", "", "", "", PASS, "", "ReadOnly: nobody may" },
 
@@ -53,8 +53,8 @@ static const struct {
 	    "basic: a NUL in the user" },
 	{ "{\"AuthenticationMethod\":\"basic\"}", "", "", "", ASK, "",
 	    "basic without a user still asks" },
-	{ "{\"AuthenticationMethod\":\"basic\"}", BASIC_EMPTY, "", "", MAY, "",
-	    "and takes the empty pair" },
+	{ "{\"AuthenticationMethod\":\"basic\"}", BASIC_EMPTY, "", "", ASK, "",
+	    "an empty password never authenticates" },
 	{ "{\"AuthenticationMethod\":\"basic\",\"ReadOnly\":true,"
 	  "\"HTTPAuthUser\":\"boss\",\"HTTPAuthPassword\":\"s3cret:x\"}",
 	    BASIC_GOOD, "", "", PASS, "boss", "basic and ReadOnly" },
@@ -65,8 +65,8 @@ static const struct {
 	{ CONF("multi"), BASIC_READER, "", "", PASS, "readonly",
 	    "multi: readonly reads, whatever its password" },
 
-	{ "{\"AuthenticationMethod\":\"proxy\"}", "", "", "", MAY, "",
-	    "proxy: everybody by default, without a name too" },
+	{ "{\"AuthenticationMethod\":\"proxy\"}", "", "", "", PASS, "",
+	    "proxy: without a name, a request only reads" },
 	{ "{\"AuthenticationMethod\":\"proxy\"}", "", "", "ann", MAY, "ann",
 	    "proxy: a name" },
 #define POWER "{\"AuthenticationMethod\":\"proxy\"," \

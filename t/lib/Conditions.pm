@@ -209,6 +209,7 @@ my %ELSEWHERE = (
 	(map { $_ => 't/real/haproxy_stale.t' } qw(proxy-checks-rejected proxy-checks-stopped
 	    proxy-omits-server proxy-writer-checks-missing)),
 	'planned-work' => 't/real/planned_work.t',
+	'proxy-untrusted' => 't/group/untrusted.t',
 	'node-forwarding' => 't/group/forwarding.t',
 	(map { $_ => 't/real/nodes.t' } qw(node-unreachable node-login node-network node-settings certificate-expiry clock-skew)),
 	'server-certificate-expiry' => 't/real/certificates.t',

@@ -53,6 +53,7 @@ sub new {
 		DiscoverByShowSlaveHosts => JSON::PP::true,
 		HostnameResolveMethod => 'none',
 		MySQLHostnameResolveMethod => 'none',
+		@$within ? (TrustedAddresses => ['10.77.0.1']) : (), # the test; see Net.pm
 		InstancePollSeconds => 1, %key);
 	$self->configure(%config);
 	$self->start;

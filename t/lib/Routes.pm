@@ -24,4 +24,16 @@ sub all {
 	return @routes;
 }
 
+# The paths of the routes that are selected by a function of their row. They name a server on
+# a loopback port where nothing listens.
+sub paths {
+	my ($closed, $is_selected) = @_;
+	my $value_for = sub {
+		my ($name) = @_;
+		return $name =~ /port$/i ? $closed : $name =~ /host|^key$/i ? '127.0.0.1'
+		    : $name =~ /^(?:addr|node|cluster\w+)$/ ? "127.0.0.1:$closed" : 1;
+	};
+	return map { $_->{path} =~ s/:(\w+)/$value_for->($1)/ger } grep { $is_selected->($_) } all();
+}
+
 1;

@@ -17,7 +17,7 @@ plan skip_all => Daemon::missing() if Daemon::missing();
 
 my $home = Topology->folder;
 my $access_log = $home->dir . '/access.log';
-my $d = Daemon->new(HTTPAccessLogFile => $access_log);
+my $d = Daemon->new(HTTPAccessLogFile => $access_log, TrustedAddresses => ['http://orc.test']);
 my $site = "http://orc.test:$d->{port}";
 
 my $quiet = '<meta name="referrer" content="no-referrer">';
@@ -78,6 +78,9 @@ sub switch_in_page {
 	    "the web interface can still make a change");
 }
 
+$browser->open("http://wiki.test:$d->{port}/web/");
+like($browser->value('document.body.textContent'), qr{wiki[.]test is not a known name.*\["http://wiki[.]test"\]},
+    'a page under a foreign host name is refused, as after DNS rebinding');
 try_pages('no authentication');
 switch_in_page('Disable', 'disabled');
 

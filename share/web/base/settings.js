@@ -40,6 +40,7 @@ export function onChoice(fn) {
 export const session = {
 	User: "",
 	Authorized: true,
+	Refusal: "",
 	Token: null,
 	WebMessage: "",
 	RemoveTextFromHostnameDisplay: "",

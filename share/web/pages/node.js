@@ -96,9 +96,10 @@ export const status = {
 								el("td", null, String(progress[name])))))
 				],
 			el("p", null,
+				session.Refusal ? `You have read-only access: ${session.Refusal}.` :
 				!session.Authorized ? "You have read-only access." :
 				session.User ? `You are logged in as ${session.User}, with write access.` :
-				"No login is required: anyone who can reach this port can make changes."),
+				"No login is required: your address is trusted to make changes."),
 			el("p", { class: "actions" },
 				button("Reload configuration",
 					"Reload the configuration files", undefined,

@@ -27,6 +27,15 @@ struct raft_shown { /* a member */
 	wall_t began, seen;
 };
 
+enum { NODE_ADDRESSES_MAX = 128 };
+
+/* An IP address of this node, or of another node of its raft group or backend. */
+struct node_address {
+	struct ip ip;
+	/* Not 0: a connected node of that id does not announce its source address. */
+	raft_id unannounced;
+};
+
 struct raft_shared {
 	struct shared shared;
 	bool by_lease;	   /* they share a database: no group, no members */
@@ -51,7 +60,19 @@ struct raft_shared {
 	unsigned common_level; /* the feature level that all nodes support */
 	unsigned n;
 	struct raft_shown member[RAFT_MEMBERS_MAX];
+	unsigned node_addresses;
+	struct node_address node_address[NODE_ADDRESSES_MAX];
 };
+
+/* r may be NULL. */
+static inline bool
+raft_is_node_address(const struct raft_shared *r, struct ip ip)
+{
+	for (unsigned i = 0; r != NULL && i < r->node_addresses; i++)
+		if (ip_matches(r->node_address[i].ip, ip))
+			return true;
+	return false;
+}
 
 /* A counted reference: shared_unref(); NULL when raft is off. */
 const struct raft_shared *raft_shared_ref(struct ctx *ctx);
@@ -106,6 +127,9 @@ struct peer_arg {
 struct caller_arg {
 	int fd;
 };
+
+/* Whether the node with that id may use a raft connection from that address. */
+bool raft_accepts_address(struct ctx *ctx, raft_id id, struct ip ip);
 
 /* Where others reach this node's API; address: host:port, the port is not used. */
 void consensus_uri(char out[LINK_TEXT_MAX], const struct config *config,

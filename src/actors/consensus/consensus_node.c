@@ -184,6 +184,7 @@ node_follow_members(struct consensus *c, struct ctx *ctx)
 		if (node_member(c, n) != 0)
 			n->member_id = node_member(c, n);
 		if (!n->named && !n->invited && node_member(c, n) == 0
+		    && !addresses_is_introduced(n, act_now(ctx))
 		    && mono_sub(act_now(ctx), n->sought).us > STRANGER_FOR.us)
 			drop(c, ctx, &c->node[i--]);
 	}
@@ -270,6 +271,9 @@ node_on_state(struct consensus *c, struct ctx *ctx,
 		n->id = m->id;
 		set_group(n, m->group);
 		n->level = m->level;
+		n->own_ip = ip_of_text(m->own_ip);
+		if (m->level >= FEATURE_5_0)
+			n->source_ip = ip_of_text(m->source_ip);
 		snprintf(n->uri, sizeof n->uri, "%s", m->uri);
 		snprintf(n->host, sizeof n->host, "%s", m->host);
 	}
@@ -392,6 +396,7 @@ consensus_show(struct consensus *c, struct ctx *ctx)
 	strcpy(r->problem, c->problem);
 	if (c->raft != NULL)
 		show_raft(c, r, act_now(ctx));
+	addresses_show(c, r, act_now(ctx));
 	r->broken = c->broken && !r->healthy;
 	if (strcmp(r->leader, c->leader) != 0) {
 		strcpy(c->leader, r->leader);

@@ -14,7 +14,7 @@
 #define REPORT_AFTER DUR_S(5)
 #define REPEAT_AFTER DUR_S(60)
 /* The leader repeats a rejection for as long as it applies. */
-#define REJECTED_FOR DUR_S(3)
+#define REJECTED_FOR DUR_S(5)
 
 void
 report_rejection(struct consensus *c, struct ctx *ctx, const char *what,

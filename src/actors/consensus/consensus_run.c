@@ -220,4 +220,6 @@ run_on_frame(struct consensus *c, struct ctx *ctx, raft_id from,
 		form_on_group(c, ctx, from, frame);
 	else if (kind == FRAME_REJECTED)
 		report_on_rejected(c, ctx, frame);
+	else if (kind == FRAME_MEMBERS)
+		addresses_on_members(c, ctx, from, frame);
 }

@@ -43,6 +43,7 @@ enum frame {
 	FRAME_GROUP, /* address, group, whether the sender's log has data */
 	FRAME_REJECTED, /* why the leader does not admit the receiver */
 	FRAME_REPORT, /* the report of the sender: node_reports.h */
+	FRAME_MEMBERS, /* group, [address of each member]; from caller.c */
 };
 
 /* Another node: a member, one that the configuration names, or both. */
@@ -63,6 +64,10 @@ struct node {
 	uint64_t rank;	 /* of its state, from FRAME_SEEK */
 	enum group_stage stage;
 	raft_id member_id; /* of the latest member at this address; 0: none */
+	mono_t introduced; /* another node last listed it as a member; or unset */
+	struct ip ip;	     /* to which its address resolves */
+	struct ip source_ip; /* from which it connects; differs behind NAT */
+	struct ip own_ip;    /* from which this node connects to it */
 };
 
 /* A command of this node, until its place in the log is filled. */
@@ -207,6 +212,17 @@ bool node_send(struct consensus *c, struct ctx *ctx, raft_id to,
 void node_send_all(struct consensus *c, struct ctx *ctx,
     const struct buf *frame);
 void consensus_show(struct consensus *c, struct ctx *ctx);
+
+/* consensus_addresses.c: the IP addresses of the nodes. */
+void addresses_on_resolved(struct consensus *c, struct ctx *ctx,
+    const struct msg_peer_resolved *m);
+void addresses_on_called(struct consensus *c, struct ctx *ctx,
+    const struct msg_raft_called *m);
+void addresses_show(const struct consensus *c, struct raft_shared *r,
+    mono_t now);
+bool addresses_is_introduced(const struct node *n, mono_t now);
+void addresses_on_members(struct consensus *c, struct ctx *ctx, raft_id from,
+    struct pcur *frame);
 
 /* consensus_group.c: who belongs to the group. */
 void group_on_tick(struct consensus *c, struct ctx *ctx);

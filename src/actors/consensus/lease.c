@@ -366,7 +366,11 @@ handle(void *self, struct ctx *ctx, struct msg *m)
 	case MSG_control_copied:
 		on_copied(l, ctx, as_control_copied(m));
 		break;
-	case SYS_REFUSED: l->copying = false; break;
+	case MSG_resolve_ran: lease_on_resolved(l, m); break;
+	case SYS_REFUSED:
+		if (!lease_on_resolved(l, m))
+			l->copying = false;
+		break;
 	default: act_unexpected(ctx, m);
 	}
 }

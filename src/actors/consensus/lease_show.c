@@ -80,6 +80,8 @@ lease_meet(struct lease_actor *l, struct ctx *ctx, struct err *err)
 		code = lease_nodes(l->store, add_node, l, err);
 	if (code == ERR_NONE)
 		code = lease_find_outdated(l, ctx, err);
+	if (code == ERR_NONE)
+		lease_resolve_nodes(l, ctx);
 	l->met = code == ERR_NONE ? now : (mono_t){ 0 };
 	return code;
 }
@@ -147,6 +149,7 @@ lease_show(struct lease_actor *l, struct ctx *ctx)
 		state_publish_current(ctx, mono_add(act_now(ctx), DUR_S(2)));
 	r->n = l->n;
 	memcpy(r->member, l->node, l->n * sizeof l->node[0]);
+	lease_show_addresses(l, r);
 	board_put(ctx, BOARD_RAFT, "raft", r);
 	tell_who(l, ctx);
 	if (l->leads && (!leads || l->led != l->epoch))

@@ -22,6 +22,14 @@ struct waiting {
 	uint8_t entry[];
 };
 
+/* A host name of a node on the same backend, and its addresses. */
+struct lease_host {
+	char name[LINK_TEXT_MAX]; /* "": the entry is unused */
+	struct ip ipv4, ipv6;
+	uint32_t serial; /* of the running lookup; 0: none */
+	mono_t asked;
+};
+
 struct lease_actor {
 	struct store *store; /* NULL: not open yet */
 	uint64_t config;     /* version that it follows */
@@ -58,6 +66,9 @@ struct lease_actor {
 	/* lease_legacy.c */
 	char legacy_host[LEASE_TEXT_MAX]; /* orchestrator 3 runs there; or "" */
 	bool legacy_imported;		  /* since it ran last */
+
+	/* lease_addresses.c: of each node, its HTTP host and its own name */
+	struct lease_host host[2 * LEASE_NODES_MAX];
 
 	/* as published last */
 	bool leads;
@@ -100,6 +111,12 @@ void lease_show(struct lease_actor *l, struct ctx *ctx);
 void lease_on_ask(struct lease_actor *l, struct ctx *ctx,
     const struct msg *m);
 void lease_answer_grab(struct lease_actor *l, struct ctx *ctx);
+
+/* lease_addresses.c: the IP addresses of the nodes */
+void lease_resolve_nodes(struct lease_actor *l, struct ctx *ctx);
+/* Takes an answer or a refusal; false: it belongs to another request. */
+bool lease_on_resolved(struct lease_actor *l, const struct msg *m);
+void lease_show_addresses(const struct lease_actor *l, struct raft_shared *r);
 
 /* lease_legacy.c */
 enum err_code lease_watch_legacy(struct lease_actor *l, struct ctx *ctx,

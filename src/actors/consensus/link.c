@@ -175,7 +175,7 @@ hello_put(struct link *l)
 	struct buf b;
 
 	buf_init(&b);
-	pack_array(&b, 9);
+	pack_array(&b, 10);
 	pack_uint(&b, level_or_first(h->required));
 	pack_bin(&b, l->nonce, LINK_NONCE);
 	/* What it answers, so that an old answer is of no use. */
@@ -186,6 +186,7 @@ hello_put(struct link *l)
 	pack_cstr(&b, h->uri);
 	pack_cstr(&b, h->host);
 	pack_uint(&b, level_or_first(h->level));
+	pack_cstr(&b, h->source_ip);
 	frame_put(l, (struct bin){ (uint8_t *)b.data, b.len });
 	buf_fini(&b);
 }
@@ -239,6 +240,7 @@ hello_take(struct link *l, struct bin body, struct err *err)
 		    (unsigned long long)l->self.required);
 		return false;
 	}
+	ip_text(ip_of_text(fields > 9 ? pcur_cstr(&c) : NULL), h->source_ip);
 	memcpy(l->other, nonce.data, LINK_NONCE);
 	return true;
 }

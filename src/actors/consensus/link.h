@@ -23,6 +23,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/ip.h"
 #include "base/pack.h"
 
 enum {
@@ -43,6 +44,8 @@ struct link_hello {
 	char host[LINK_TEXT_MAX];    /* its name */
 	uint64_t level;	   /* feature level of its binary; 1 if not announced */
 	uint64_t required; /* active feature level, which peers must support */
+	/* Of the called node: from where it connects to the caller; or "". */
+	char source_ip[IP_TEXT_MAX];
 };
 
 struct link {

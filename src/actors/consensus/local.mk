@@ -3,6 +3,7 @@ src_actors_libactors_a_SOURCES += \
 	%D%/caller.c \
 	%D%/consensus.c \
 	%D%/consensus.h \
+	%D%/consensus_addresses.c \
 	%D%/consensus_ask.c \
 	%D%/consensus_form.c \
 	%D%/consensus_group.c \
@@ -17,6 +18,7 @@ src_actors_libactors_a_SOURCES += \
 	%D%/current.c \
 	%D%/current.h \
 	%D%/lease.c \
+	%D%/lease_addresses.c \
 	%D%/lease_legacy.c \
 	%D%/lease_run.c \
 	%D%/lease_show.c \

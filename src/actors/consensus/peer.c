@@ -20,7 +20,7 @@
 #include <unistd.h>
 
 #include "actors/classes.h"
-#include "actors/consensus/consensus.h"
+#include "actors/consensus/consensus_state.h"
 #include "actors/consensus/stream.h"
 
 #define PAUSE_FIRST DUR_MS(50)
@@ -35,6 +35,7 @@ struct peer {
 	struct stream stream;
 	dur_t pause;
 	timer_ref timer;
+	struct ip ip; /* that consensus was told last */
 	bool warned; /* that the name of the peer is not verified */
 	char error[200]; /* the last one, which is told once */
 };
@@ -64,12 +65,31 @@ static void
 tell(const struct peer *p, struct ctx *ctx, bool up)
 {
 	const struct link_hello *h = &p->stream.link.peer;
+	struct sockaddr_storage own = { .ss_family = AF_UNSPEC };
+	socklen_t len = sizeof own;
+	char own_ip[IP_TEXT_MAX];
 
+	if (up)
+		getsockname(p->stream.fd, (struct sockaddr *)&own, &len);
+	ip_text(ip_of_sockaddr(&own), own_ip);
 	act_send(ctx, app_of(ctx)->consensus, peer_state,
 	    .named = p->arg.address, .up = up, .id = up ? h->id : 0,
 	    .group = up ? h->group : 0, .address = up ? h->address : "",
 	    .uri = up ? h->uri : "", .host = up ? h->host : "",
-	    .level = up ? h->level : 0);
+	    .level = up ? h->level : 0, .source_ip = up ? h->source_ip : "",
+	    .own_ip = own_ip);
+}
+
+static void
+report_ip(struct peer *p, struct ctx *ctx, struct ip ip)
+{
+	char text[IP_TEXT_MAX];
+
+	if (memcmp(&p->ip, &ip, sizeof ip) == 0)
+		return;
+	p->ip = ip;
+	act_send(ctx, app_of(ctx)->consensus, peer_resolved,
+	    .named = p->arg.address, .ip = ip_text(ip, text));
 }
 
 static void
@@ -137,6 +157,7 @@ connect_to(struct peer *p, struct ctx *ctx, const struct sockaddr_storage *to,
 		give_up(p, ctx, why);
 		return;
 	}
+	report_ip(p, ctx, ip_of_sockaddr(to));
 	p->state = CONNECTING;
 	stream_open(&p->stream, ctx, fd, true, app->raft_tls_only);
 	if (!stream_expect_host(&p->stream, ctx, p->host) && !p->warned) {
@@ -174,21 +195,31 @@ on_resolve_ran(struct peer *p, struct ctx *ctx,
 	if (p->state != RESOLVING)
 		return;
 	if (make_address(&to, &len, r->ipv4, p->port)
-	    || make_address(&to, &len, r->ipv6, p->port))
+	    || make_address(&to, &len, r->ipv6, p->port)) {
 		connect_to(p, ctx, &to, len);
-	else
-		give_up(p, ctx, r->error != NULL ? r->error :
-		    "the host name has no address");
+		return;
+	}
+	report_ip(p, ctx, (struct ip){ 0 });
+	give_up(p, ctx, r->error != NULL ? r->error :
+	    "the host name has no address");
 }
 
 /* ---- connected ---- */
 
+/* Only caller.c of the other node sends frames on this connection. */
 static void
 on_frame(void *arg, struct ctx *ctx, struct bin frame)
 {
-	(void)arg;
-	(void)ctx;
-	(void)frame; /* it speaks on its own connection */
+	const struct peer *p = arg;
+	struct pcur head;
+	uint64_t kind;
+
+	pcur_init(&head, frame.data, frame.len);
+	pcur_array(&head);
+	kind = pcur_uint(&head);
+	if (pcur_ok(&head) && (kind == FRAME_MEMBERS || kind == FRAME_REJECTED))
+		act_send(ctx, app_of(ctx)->consensus, raft_heard,
+		    .id = p->stream.link.peer.id, .frame = frame);
 }
 
 static void

@@ -98,6 +98,20 @@ add_load_balancer(struct forecast *f, const struct checking_proxy *p,
 	}
 }
 
+/* With the other methods, the operator has chosen the login of the proxy. */
+static void
+add_untrusted(
+    struct forecast *f, const struct checking_proxy *p, const struct config *c)
+{
+	if (!p->trusted && p->state == PROXY_CHECKING && !c->read_only &&
+	    (c->rules.auth == AUTH_NONE || c->rules.auth == AUTH_PROXY))
+		forecast_add(f, CONCERN_PROXY_UNTRUSTED, KEY_NONE,
+		    arena_printf(&f->arena,
+			"%s has no login or trusted address, so a promotion can choose a server that it does not know",
+			p->name),
+		    "");
+}
+
 void
 routing_add_conditions(struct forecast *f, struct ctx *ctx,
     const struct world *w, const struct control_cluster_record *r)
@@ -111,8 +125,10 @@ routing_add_conditions(struct forecast *f, struct ctx *ctx,
 	for (size_t i = 0; i < p.proxysqls; i++)
 		add_proxysql(f, &p.proxysql[i], w, r);
 	for (size_t i = 0;
-	     r != NULL && p.checks != NULL && i < p.checks->proxies; i++)
+	     r != NULL && p.checks != NULL && i < p.checks->proxies; i++) {
 		add_load_balancer(f, &p.checks->proxy[i], w, r);
+		add_untrusted(f, &p.checks->proxy[i], p.config->config);
+	}
 	f->fails_over &= forecast_obstacle(f, DIMENSION_FAILOVER) == NULL;
 	cluster_proxies_close(&p);
 }

@@ -121,7 +121,8 @@ on_created(struct op_call *c, const struct msg *m)
 		return;
 	if (view_config(c)->rules.auth == AUTH_NONE)
 		c->warning =
-		    "Authentication is off, so a request without a token can change everything. "
+		    "Authentication is off, so a request without a token can change everything "
+		    "if it comes from loopback, a node or TrustedAddresses. "
 		    "Set AuthenticationMethod";
 	json_str(
 	    reply_ok(c, "Token %s was created%s%s. It cannot be shown again",

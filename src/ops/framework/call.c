@@ -127,6 +127,9 @@ void
 op_who_set(struct op_call *c, const struct op_who *who)
 {
 	c->authorized = who->authorized;
+	c->refusal = who->refusal != NULL ?
+	    arena_strdup(&c->arena, who->refusal) : NULL;
+	c->operator_reads = who->operator_reads;
 	c->user = arena_strdup(&c->arena, who->user != NULL ? who->user : "");
 	c->client = arena_strdup(&c->arena,
 	    who->client != NULL ? who->client : "");
@@ -293,6 +296,14 @@ check_dry_run(const struct op_call *c, struct err *err)
 	return ERR_NONE;
 }
 
+static bool
+is_permitted(const struct op_call *c)
+{
+	return !(c->op->flags & OP_WRITE) || c->authorized || op_dry_run(c) ||
+	    (c->operator_reads && (c->op->flags & OP_SAFE) &&
+		access_role(c->op) != TOKEN_ADMIN);
+}
+
 enum err_code
 op_admit(struct op_call *c, struct err *err)
 {
@@ -300,9 +311,10 @@ op_admit(struct op_call *c, struct err *err)
 
 	if (code == ERR_NONE)
 		code = access_check(c, err);
-	if (code == ERR_NONE && (c->op->flags & OP_WRITE) && !c->authorized &&
-	    !op_dry_run(c))
-		return err_set(err, ERR_DENIED, "Unauthorized");
+	if (code == ERR_NONE && !is_permitted(c))
+		return c->refusal != NULL ?
+		    err_set(err, ERR_DENIED, "Unauthorized: %s", c->refusal) :
+		    err_set(err, ERR_DENIED, "Unauthorized");
 	return code == ERR_NONE ? op_check_parameters(c, err) : code;
 }
 

@@ -48,6 +48,8 @@ struct op_call {
 	size_t path_args; /* with has_query: the first arguments are of the path */
 	const char *contradicted; /* a parameter with two different values */
 	bool authorized;
+	const char *refusal; /* see struct op_who */
+	bool operator_reads; /* likewise */
 	const struct control_named_token *token; /* of the caller; or NULL */
 	const char *user;
 	const char *client;

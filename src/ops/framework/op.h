@@ -91,6 +91,9 @@ struct op_who {
 	bool authorized;
 	const char *user;      /* "" when unknown; copied */
 	const char *client;    /* address, for the audit; copied */
+	/* Why a caller without a login is not authorized; copied. NULL: no hint. */
+	const char *refusal;
+	bool operator_reads; /* it may still read what the role operator may */
 };
 void op_who_set(struct op_call *call, const struct op_who *who);
 /* After op_who_set(): the user is a named token, whose role and clusters apply. */

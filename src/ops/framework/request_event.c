@@ -109,7 +109,8 @@ request_event_begin(struct op_call *c)
 	if (addr_is_none(op_app(c)->reporter) || !app_owns_state(op_app(c)) ||
 	    !op_makes_changes(c->op) || op_dry_run(c))
 		return;
-	if (feature_level(view_control(c)) >= FEATURE_4_2)
+	/* A caller without a login must not be able to fill the event log. */
+	if (c->refusal == NULL && feature_level(view_control(c)) >= FEATURE_4_2)
 		c->event = make_event(c);
 	view_drop(c);
 }

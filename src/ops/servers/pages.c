@@ -23,6 +23,7 @@ op_run_session(struct op_call *c)
 	json_obj(w);
 	json_kstr(w, "User", c->user);
 	json_kbool(w, "Authorized", c->authorized);
+	json_kstr(w, "Refusal", c->refusal != NULL ? c->refusal : "");
 	json_key(w, "Token");
 	named_token_json(c, w, c->token);
 	json_kstr(w, "WebMessage", config->web_message);
