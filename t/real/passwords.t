@@ -26,7 +26,7 @@ my %PASSWORD = (topology => q{it's-Topology-secret-1}, replication => q{it's-Rep
     drill => 'Drill-secret-3');
 my $ANY_PASSWORD = qr/\w+-secret-\d|\Q$Topology::PASSWORD\E/;
 
-my ($t, $j, $flavor);
+my ($t, $j, $flavor, $supervisor);
 
 # Runs the code in a process that ends with the topology.
 sub background {
@@ -147,12 +147,11 @@ sub ordinary_work {
 		run_orchestrator($Topology::PASSWORD, 'setup', $t->addr('a'), '-user', $Topology::ADMIN, '-apply');
 	}
 	start_daemon();
-	$j->supervise;
+	$supervisor = $j->supervise;
 	switch_over('b');
-	fail_over();
-	my ($replica) = grep { $_ ne $j->primary } qw(c a);
-	is($j->await($j->request("rebuild/{$replica}"))->{Error} // q{}, q{}, 'a rebuild');
+	is($j->await($j->request('rebuild/{c}'))->{Error} // q{}, q{}, 'a rebuild');
 	$j->await_healthy;
+	fail_over();
 
 	# Only a connection with TLS can log in, and a failed attempt would be counted.
 	my $primary = $j->primary;
@@ -218,6 +217,7 @@ for (@flavors) {
 	subtest "$flavor: an unusable certificate" => \&unusable_certificate;
 	subtest "$flavor: a failing handshake" => \&failing_handshake;
 	$j->daemon->stop;
+	kill 'KILL', $supervisor;
 	$t->down;
 }
 done_testing();
