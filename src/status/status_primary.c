@@ -309,7 +309,8 @@ check_unreachable(struct status *s)
 			    "Restore orchestrator's access to the primary. "
 			    "It is failed over once a connection attempt of a replica has failed. "
 			    "If the log shows that no replica can make that attempt, "
-			    "start one with the start-replica command";
+			    "start replication on a replica with the start-replica command, "
+			    "which protects its relay log";
 		return;
 	}
 	if (check_vacancy(s))
