@@ -73,6 +73,7 @@ struct attempt {
 	wall_t rediscover_at;	  /* of a server that is not in the inventory */
 	uint64_t eligibility;	  /* digest of what a promotion depends on */
 	wall_t semi_sync_boot;	  /* its semi-sync was on in that run */
+	bool owes_release;     /* semi-sync was enabled on it during a pause */
 	wall_t read_only_boot; /* like "booted" of its row, but set at once */
 	wall_t fence_boot;     /* its start time when the last fence began */
 	bool fenced;	       /* all steps of that fence have run */

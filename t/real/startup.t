@@ -5,6 +5,7 @@
 use strict;
 use warnings;
 use lib "$ENV{top_srcdir}/t/lib";
+use Helper;
 use Jobs;
 use Recommended;
 use Test::More;
@@ -30,8 +31,7 @@ sub acknowledges {
 
 sub persisted {
 	my ($t, $name) = @_;
-	return $t->sql($name, q{SELECT IFNULL(GROUP_CONCAT(VARIABLE_NAME, '=', VARIABLE_VALUE ORDER BY 1 SEPARATOR ' '), '')
-	    FROM performance_schema.persisted_variables});
+	return scalar $t->sql($name, 'SELECT COUNT(*) FROM performance_schema.persisted_variables');
 }
 
 # The servers have semi-sync, but no read_only in their options.
@@ -62,11 +62,11 @@ sub without_read_only {
 	$d->start;
 	Topology::wait_for('the cluster', sub { $j->api('cluster-status/<a>')->{ClusterId} });
 	$j->await_condition('starts-writable');
-	is(persisted($t, 'a'), q{}, 'an observer persists nothing');
+	is(persisted($t, 'a'), 0, 'an observer persists nothing');
 	$d->stop;
 	$d->configure(ObserveOnly => \0);
 	$d->start;
-	soon("$_ has the settings", sub { 3 == split q{ }, persisted($t, $_) }) for $t->names;
+	soon("$_ has the settings", sub { persisted($t, $_) == 3 }) for $t->names;
 	soon('the cluster is durable', sub { $j->api('cluster-status/<a>')->{Durable} && !$j->condition('persist-privilege') });
 	is($t->sql('a', 'SELECT @@read_only'), 0, 'the running primary is unchanged');
 
@@ -87,9 +87,14 @@ sub restarts {
 	$j->await_evidence;
 
 	$j->daemon->client('pause', $t->addr('a'), '-r', 'test');
-	$t->stop('b');
-	$t->start('b');
-	soon('a replica that restarts during a pause acknowledges again', sub { acknowledges($t, 'b') });
+	$t->stop($_) for qw(b c);
+	Helper::start($t, 'client', Topology::find_program('mariadb'), '--no-defaults', '-uroot',
+	    '-S', $t->socket('a'), '-e', 'INSERT INTO trial.written VALUES (0, 1)');
+	my $waits = sub { $t->sql('a', q{SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE 'INSERT%'}) };
+	Topology::wait_for('a waiting commit', $waits);
+	$t->start($_) for qw(b c);
+	soon('replicas that restart during a pause acknowledge again', sub { acknowledges($t, 'b') && acknowledges($t, 'c') });
+	soon('and the waiting commit ends', sub { !$waits->() });
 	$j->await_evidence;
 	$j->api('disable-semi-sync-replica/{c}');
 	$j->await_evidence;
@@ -105,7 +110,7 @@ sub restarts {
 	soon('a primary that freezes during a rolling restart is failed over', sub {
 		$j->primary ne 'a' && $j->api('cluster-status/<b>')->{Writable} }) or return diag($j->daemon->log);
 	is($t->sql($j->primary, 'INSERT INTO trial.written VALUES (2, 2); SELECT COUNT(*) FROM trial.written'),
-	    2, 'and commits continue without a loss');
+	    3, 'and commits continue without a loss');
 	return;
 }
 
