@@ -62,6 +62,25 @@ was_not_sent(CURLcode code)
 	    code == CURLE_COULDNT_RESOLVE_HOST || code == CURLE_URL_MALFORMAT;
 }
 
+/*
+ * Without a login, the daemon trusts loopback, but not its own ListenAddress.
+ * A source of the wrong address family fails before anything is sent.
+ */
+static CURLcode
+perform_from_loopback(CURL *curl)
+{
+	static const char *const sources[] = { "host!127.0.0.1", "host!::1",
+		NULL };
+	CURLcode code = CURLE_COULDNT_CONNECT;
+
+	for (size_t i = 0; i < MEM_COUNT(sources) &&
+	    (code == CURLE_COULDNT_CONNECT || code == CURLE_INTERFACE_FAILED); i++) {
+		curl_easy_setopt(curl, CURLOPT_INTERFACE, sources[i]);
+		code = curl_easy_perform(curl);
+	}
+	return code;
+}
+
 static CURLcode
 perform(CURL *curl, const struct config *c, bool here, const char *url,
     struct buf *out)
@@ -71,20 +90,14 @@ perform(CURL *curl, const struct config *c, bool here, const char *url,
 	if (here && *c->listen_socket != '\0')
 		curl_easy_setopt(curl, CURLOPT_UNIX_SOCKET_PATH,
 		    c->listen_socket);
-	/* Without a login, loopback is trusted, but ListenAddress is not. */
-	else if (here)
-		curl_easy_setopt(curl, CURLOPT_INTERFACE,
-		    c->listen_address[0] == '[' &&
-		    strncmp(c->listen_address, "[::]", 4) != 0 &&
-		    strchr(c->listen_address, '.') == NULL ? "host!::1" :
-		    "host!127.0.0.1");
 	if (c->rules.auth != AUTH_NONE) {
 		curl_easy_setopt(curl, CURLOPT_HTTPAUTH, CURLAUTH_BASIC);
 		curl_easy_setopt(curl, CURLOPT_USERNAME, c->http_auth_user);
 		curl_easy_setopt(curl, CURLOPT_PASSWORD,
 		    c->http_auth_password);
 	}
-	return curl_easy_perform(curl);
+	return here && *c->listen_socket == '\0' ? perform_from_loopback(curl) :
+	    curl_easy_perform(curl);
 }
 
 enum err_code
