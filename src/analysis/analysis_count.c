@@ -11,6 +11,7 @@
 #include "analysis/analysis.h"
 #include "analysis/outage.h"
 #include "control/ack_set.h"
+#include "control/replica_login.h"
 #include "control/record.h"
 #include "topology/server_error.h"
 #include "topology/version.h"
@@ -300,8 +301,8 @@ count_replicas(struct counting *c, uint32_t i)
 }
 
 /*
- * DurabilityPolicy accepts that a removed replica can return unseen for a short time.
- * That includes a restart of the daemon, whose stored probe can be a minute old.
+ * A removed replica cannot return unseen while its login is blocked. Without a block,
+ * only a restart of the daemon is tolerated, whose stored probe can be a minute old.
  */
 static bool
 is_removed(const struct counting *c, const struct member *primary,
@@ -311,8 +312,9 @@ is_removed(const struct counting *c, const struct member *primary,
 	    primary->in->key);
 
 	return set != NULL && !ack_list_has(set->members, replica->in->key) &&
-	    wall_sub(c->rules->started, primary->health.last_seen).us <
-		UNWATCHED_MAX.us;
+	    (login_block_has(primary->in, replica->in->key) ||
+		wall_sub(c->rules->started, primary->health.last_seen).us <
+		    UNWATCHED_MAX.us);
 }
 
 /*

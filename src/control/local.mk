@@ -2,6 +2,7 @@
 src_topology_libtopology_a_SOURCES += \
 	%D%/ack_set.c %D%/ack_set.h \
 	%D%/forgotten.c %D%/forgotten.h \
+	%D%/replica_login.c %D%/replica_login.h \
 	%D%/control.c \
 	%D%/evacuation.c \
 	%D%/evacuation.h \

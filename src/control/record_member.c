@@ -63,6 +63,7 @@ record_remove_member(struct change *ch, struct key key)
 	CHANGE_TAKE(ch, divergence, .key = key);
 	CHANGE_TAKE(ch, rewind, .key = key);
 	CHANGE_TAKE(ch, ack_set, .key = key);
+	CHANGE_TAKE(ch, replica_login, .key = key);
 	CHANGE_TAKE(ch, saved_channel, .key = key);
 	CHANGE_TAKE(ch, fence, .key = key);
 	CHANGE_TAKE(ch, writable_replica, .key = key);

@@ -23,8 +23,8 @@ static const enum control_table history_tables[] = { CONTROL_alias_override,
 static const enum control_table record_tables[] = { CONTROL_cluster_record,
 	CONTROL_cluster_member, CONTROL_cluster_server, CONTROL_cluster_tenure,
 	CONTROL_rewind, CONTROL_divergence, CONTROL_policy, CONTROL_ack_set,
-	CONTROL_saved_channel, CONTROL_baseline, CONTROL_fence,
-	CONTROL_writable_replica, CONTROL_forgotten_replica,
+	CONTROL_replica_login, CONTROL_saved_channel, CONTROL_baseline,
+	CONTROL_fence, CONTROL_writable_replica, CONTROL_forgotten_replica,
 	CONTROL_scheduled_events, CONTROL_removed_server,
 	CONTROL_forgotten_seed, CONTROL_forgotten_server };
 

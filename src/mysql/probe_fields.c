@@ -38,6 +38,7 @@ const struct field variable_fields[] = {
 	{ "gtid_strict_mode", IN(mariadb_strict_mode), V_BOOL, CHANGING },
 	{ "have_ssl", IN(have_ssl), V_NULLBOOL, FIXED },
 	{ "hostname", AT(names.hostname), V_STR, FIXED },
+	{ "init_connect", IN(init_connect), V_STR, CHANGING },
 	{ "innodb_flush_log_at_trx_commit", IN(flush_log_at_commit), V_UINT,
 	    CHANGING },
 	{ "innodb_force_recovery", IN(innodb_force_recovery), V_UINT, FIXED },

@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "control/feature.h"
 #include "control/job.h"
+#include "control/replica_login.h"
 #include "job/evacuation.h"
 #include "job/withdrawal.h"
 #include "plan/rules/down.h"
@@ -395,21 +396,24 @@ request_probes(struct survey *v)
 }
 
 /*
- * A removed replica can reconnect and acknowledge by itself, and one that is
- * still connected can be removed only after it has disconnected. So the primary
- * is probed often while a semi-sync replica is away.
+ * A replica without a login block can reconnect and acknowledge by itself, and
+ * one that is still connected can be removed only after it has disconnected. So
+ * the primary is probed often while such a replica is away. A blocked replica
+ * is probed often only while commits wait for it.
  */
 static void
 watch_for_return(struct survey *v)
 {
 	struct pass *p = v->p;
-	bool away = false, stranger;
+	bool away = false, waiting = v->facts.clients < v->facts.configured;
+	bool stranger;
 	uint64_t known = 0;
 
 	for (size_t i = 0; i < v->facts.replicas; i++) {
 		const struct durability_replica *r = &v->replica[i];
 
-		away |= !r->reachable && r->enabled;
+		away |= !r->reachable && r->enabled &&
+			(waiting || !login_block_has(v->primary, r->key));
 		known += r->acknowledges;
 	}
 	if (!away)
@@ -423,7 +427,9 @@ watch_for_return(struct survey *v)
 	for (size_t i = 0; i < v->facts.replicas; i++)
 		if (v->subject[i] != NULL &&
 		    subject_fails_fast(v->subject[i]) &&
-		    (stranger || v->replica[i].listed))
+		    (stranger || v->replica[i].listed ||
+			(waiting &&
+			    login_block_has(v->primary, v->replica[i].key))))
 			pass_add(p, ACTION_PROBE, v->replica[i].key);
 }
 

@@ -21,6 +21,8 @@ enum purpose {
 	FOR_RESET,
 	FOR_FEWER_ACKS,
 	FOR_MORE_ACKS,
+	FOR_LOGIN_BLOCK,
+	FOR_LOGIN_UNBLOCK,
 	FOR_WRITES,
 	FOR_READ_ONLY,
 	FOR_REPOINT,
@@ -46,7 +48,8 @@ struct attempt {
 	wall_t reconnected; /* to the primary that had started at this time */
 	wall_t refetched;  /* its relay log, when it had started at this time */
 	bool disconnected; /* its dump thread was ended during this outage */
-	wall_t retired;	   /* when that was done after it was forgotten */
+	bool login_blocked; /* since the last restart of its I/O thread */
+	wall_t retired;	    /* when that was done after it was forgotten */
 	enum purpose purpose;
 	wall_t began;
 	wall_t rejoin_began; /* the last automatic rejoin */

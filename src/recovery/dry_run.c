@@ -13,6 +13,7 @@
 #include "plan/rules/preflight.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/relay_log.h"
+#include "plan/rules/removed_replica.h"
 #include "topology/position/coord.h"
 #include "topology/position/history.h"
 
@@ -355,6 +356,9 @@ dry_run_isolation(const struct dry_run *d)
 
 	if (m == NULL || r == NULL)
 		return "the cluster has no primary";
+	if (!d->w->policy->recover.may_lose &&
+	    removed_replica_preventing_failover(d->w, m->in, 0) != NULL)
+		return "an unreachable semi-sync replica could acknowledge its commits";
 	plan_init(&p);
 	why = dry_run_failover(d, &p).refusal;
 	plan_fini(&p);

@@ -50,6 +50,8 @@ void review_public_key(struct review *v, const struct member *m);
 void review_rejoin(struct review *v, const struct member *successor);
 /* What a promotion would do, or has done, with an import channel. */
 void review_import(struct review *v);
+/* Whether an unreachable replica could acknowledge to a former primary. */
+void review_removed_replicas(struct review *v);
 /* Whether m would stay read-only as a replica or former primary. */
 void review_fence(struct review *v, const struct member *m);
 /* Whether m would start writable. */

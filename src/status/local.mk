@@ -12,6 +12,7 @@ src_recovery_librecovery_a_SOURCES += \
 	%D%/forecast_events.c \
 	%D%/forecast_fence.c \
 	%D%/forecast_startup.c \
+	%D%/forecast_removed.c \
 	%D%/forecast_import.c \
 	%D%/forecast_logins.c \
 	%D%/forecast_preflight.c \

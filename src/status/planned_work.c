@@ -70,7 +70,8 @@ planned_work_explains(const struct status *s, const struct forecast_concern *c)
 		return planned_job(s) != NULL || running_evacuation(s) != NULL;
 	if (c->what == CONCERN_OUT_OF_SERVICE)
 		return running_job(s) != NULL;
-	if (c->what != CONCERN_UNREACHABLE && c->what != CONCERN_FORMER)
+	if (c->what != CONCERN_UNREACHABLE && c->what != CONCERN_FORMER &&
+	    c->what != CONCERN_REMOVED_REPLICA)
 		return false;
 	job = planned_job(s);
 	return job != NULL && key_eq(job->server, c->server) &&

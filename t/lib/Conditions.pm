@@ -56,6 +56,8 @@ my @SIMULATED = (
 		make => 'kill b; wait 2; kill a; wait 2', by_hand => 'start-all' },
 	'durability-policy-unmet' => { @SEMI_SYNC, make => 'kill c', by_hand => 'start c',
 		config => { DurabilityPolicy => 'continue-alone', DurabilityAcknowledgements => 2 } },
+	'removed-replica-may-acknowledge' => { @SEMI_SYNC, config => { DurabilityPolicy => 'wait' },
+		make => 'wait 2; kill c; wait 3' },
 	'data-center-loss' => { @SEMI_SYNC, make => 'wait 1', config => { DataCenterPattern => '([ac])' },
 		by_hand => 'policy DurabilityPolicy=continue-alone; policy DurabilityAcrossDataCenters=true' },
 	'data-center-loss' => { @SEMI_SYNC, make => 'wait 1',

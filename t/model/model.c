@@ -253,6 +253,7 @@ model_restart(struct model_server *s, mono_t now)
 	s->net_timeout = s->dials_for = 60;
 	s->dropped = s->acked = s->written;
 	s->waits_since.us = 0;
+	s->init_connect[0] = '\0';
 	s->busies = 0;
 	s->degraded = false;
 	s->read_only = s->starts_read_only;

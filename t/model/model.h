@@ -35,6 +35,7 @@ enum {
 	MODEL_TEXT_MAX = 96,
 	MODEL_ERROR_MAX = 256,
 	MODEL_UUID_MAX = 64, /* with a tag */
+	MODEL_INIT_CONNECT_MAX = 1024,
 	MODEL_PLANS_MAX = 16,
 };
 
@@ -170,6 +171,7 @@ struct model_server {
 	bool semi_sync_replica;
 	unsigned semi_sync_wait;    /* replicas that must acknowledge */
 	uint64_t semi_sync_timeout_ms;
+	char init_connect[MODEL_INIT_CONNECT_MAX]; /* only a login block */
 	bool relay_log_recovery;
 	uint64_t sync_binlog, sync_relay_log, flush_log_at_commit;
 	uint64_t net_timeout; /* seconds, of a receiver that connects */

@@ -349,13 +349,30 @@ model_dials(const struct model *m, const struct model_server *s)
 	    mono_sub(m->now, s->dials).us < DUR_S((int64_t)s->dials_for).us;
 }
 
+/* Whether init_connect of the source has "user@host" of s, in hexadecimal. */
+static bool
+is_login_blocked(const struct model_server *s, const struct model_server *source)
+{
+	char login[MODEL_TEXT_MAX + MODEL_HOST_MAX], hex[2 * sizeof login + 2] = "'";
+	size_t n = 1;
+
+	if (source->init_connect[0] == '\0')
+		return false;
+	snprintf(login, sizeof login, "%s@%s", s->channel.user, s->address[0].host);
+	for (const char *c = login; *c != '\0'; c++)
+		n += (size_t)snprintf(hex + n, sizeof hex - n, "%02x", (unsigned char)*c);
+	strcpy(hex + n, "'");
+	return strstr(source->init_connect, hex) != NULL;
+}
+
 void
 model_connect(struct model *m, struct model_server *s)
 {
 	const struct model_server *source = model_source(m, s);
 
 	s->connected = false;
-	if (m->receivers_sleep && s->io_errno != 0 && s->last_attempt.us > s->started.us &&
+	if (m->receivers_sleep && s->io_error[0] != '\0' &&
+	    s->last_attempt.us > s->started.us &&
 	    mono_sub(m->now, s->last_attempt).us <
 		DUR_S((int64_t)s->channel.connect_retry).us)
 		return;
@@ -380,6 +397,9 @@ model_connect(struct model *m, struct model_server *s)
 		    "error connecting to source '%s@%s:%u'"
 		    ": Access denied", s->channel.user, s->source.host,
 		    s->source.port);
+	} else if (is_login_blocked(s, source)) {
+		/* As seen on MySQL 8.4 and MariaDB 10.11: a text without a number. */
+		model_fail(s, MODEL_RECEIVER, 0, "error reconnecting to source");
 	} else if (begin(s, source)) {
 		s->connected = true;
 		s->feed = source;

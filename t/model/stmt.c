@@ -167,6 +167,21 @@ install_plugin(struct stmt *st)
 	stmt_ok(st);
 }
 
+/* The statement of control/replica_login.h. Its second literal is the block. */
+#define SET_LOGIN_BLOCK "SET GLOBAL init_connect = CONCAT_WS('', '"
+
+static void
+set_login_block(struct stmt *st)
+{
+	const char *block = st->text + strlen(SET_LOGIN_BLOCK);
+
+	if (!stmt_may_change(st))
+		return;
+	stmt_copy(st->s->init_connect, sizeof st->s->init_connect, block,
+	    (size_t)(strstr(block, "', SUBSTRING_INDEX(") - block));
+	stmt_ok(st);
+}
+
 /* What probes ask, found by how it begins: no need to read it word by word. */
 static const struct {
 	const char *prefix;
@@ -183,6 +198,7 @@ static const struct {
 	{ EVENT_LIST_SQL, stmt_list_scheduled },
 	{ "ALTER DEFINER = `app`@`%` EVENT `shop`.`tick`", stmt_alter_scheduled },
 	{ "SET sql_log_bin = ", stmt_ok }, /* before that statement */
+	{ SET_LOGIN_BLOCK, set_login_block },
 	{ "SELECT RIGHT(UUID(), 17)", no_rows },
 	{ "SELECT @@global.", stmt_select_variables },
 	{ "SHOW REPLICA STATUS", stmt_replica_status },

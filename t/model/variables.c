@@ -185,6 +185,7 @@ plain_variable(const struct stmt *st, const char *name, char *out)
 		{ "version", BOTH, s->version },
 		{ "version_comment", BOTH, s->comment },
 		{ "hostname", BOTH, s->hostname },
+		{ "init_connect", BOTH, s->init_connect },
 		{ "report_host", BOTH, s->report_host },
 		{ "log_bin", BOTH, on_off(s->log_bin) },
 		{ "binlog_format", BOTH, s->binlog_format },

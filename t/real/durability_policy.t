@@ -85,8 +85,8 @@ sub play {
 	ok((first { $_->{Code} eq 'running-alone' } @{ $status->{Conditions} }), 'running-alone');
 	$t->start('b');
 	await_set(qw(durable b));
-	ok(Topology::wait_for('the verdict', sub { status()->{ReadyToFailOver} }, 30),
-	    'the dead replica does not block a failover');
+	ok(Topology::wait_for('the verdict', sub { $trial->verdict->{Successor} }, 30),
+	    'the dead replica does not block the failover of a primary that is down');
 
 	note 'the pair loses its primary';
 	Topology::wait_for('b to apply its backlog', sub { lost_on('b') < 5 }, 30);

@@ -38,6 +38,7 @@ REAL_TESTS += %D%/events_follow.t
 REAL_TESTS += %D%/status_history.t %D%/stopped_replicas.t
 REAL_TESTS += %D%/channel_tls.t %D%/filters.t %D%/regrant.t %D%/statements.t
 REAL_TESTS += %D%/cluster_state.t %D%/durability.t %D%/durability_policy.t %D%/switches.t
+REAL_TESTS += %D%/removed_replica.t
 REAL_TESTS += %D%/relay_log.t %D%/candidates.t %D%/accounts.t %D%/liveness.t \
 	%D%/multi_source.t %D%/versions.t %D%/reports.t %D%/conformance.t
 REAL_TESTS += %D%/failover.t %D%/takeover.t %D%/heirs.t %D%/intermediate.t \

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "control/ack_set.h"
+#include "control/replica_login.h"
 #include "sim/scenario.h"
 
 #define WAIT "\"DurabilityPolicy\": \"wait\", "
@@ -493,7 +494,71 @@ replica_restarts_in_pause(struct scene *s)
 	EXPECT(s, !s->b->semi_sync_replica);
 }
 
+/* The simulator has no readiness checks, which store these rows. */
+static void
+begin_with_logins(struct scene *s, const char *host_of_b)
+{
+	begin(s);
+	SCENE_COMMAND(
+	    s, note_replica_login, .key = key_of(s->b), .client = host_of_b);
+	SCENE_COMMAND(
+	    s, note_replica_login, .key = key_of(s->c), .client = "c");
+}
+
+static void
+removed_replica_is_blocked(struct scene *s)
+{
+	begin_with_logins(s, "b");
+	s->st->world->receivers_sleep = true;
+	scene_kill(s->c);
+	write_for(s, 3000);
+	stage_cut(s->st, "c", true);
+	scene_restart(s, s->c, true);
+	write_for(s, 3000);
+	EXPECT(s, is_recorded(s, s->a, 1, "b:3306") && !s->c->connected);
+	stage_cut(s->st, "c", false);
+	write_for(s, 8000);
+	EXPECT(s, is_recorded(s, s->a, 1, "b:3306,c:3306") && s->c->connected);
+	EXPECT(s, s->a->init_connect[0] == '\0');
+}
+
+static void
+blocked_replica_then_silent_primary(struct scene *s)
+{
+	begin_with_logins(s, "b");
+	scene_kill(s->c);
+	write_for(s, 3000);
+	s->a->fault = MODEL_SILENT;
+	write_for(s, 90000);
+	EXPECT(s, !s->b->read_only && has_commits(s->b, s->a));
+	s->a->fault = MODEL_UP;
+	write_for(s, 15000);
+	EXPECT(s, s->a->read_only && s->a->init_connect[0] == '\0');
+}
+
+static void
+unblocked_replica_then_silent_primary(struct scene *s)
+{
+	begin_with_logins(s, "c");
+	scene_kill(s->c);
+	write_for(s, 3000);
+	EXPECT(s, s->a->init_connect[0] == '\0');
+	s->a->fault = MODEL_SILENT;
+	write_for(s, 90000);
+	EXPECT(s, s->b->read_only);
+	scene_kill(s->a);
+	write_for(s, 60000);
+	EXPECT(s, scene_is_primary(s, s->b));
+}
+
 const struct scenario durability_scenarios[] = {
+	{ "a removed replica is blocked until it is recorded again",
+	    removed_replica_is_blocked,
+	    "block_login,unblock_logins,reconnect_unblocked", WAIT, true },
+	{ "a blocked replica does not prevent a failover",
+	    blocked_replica_then_silent_primary, "", WAIT, true },
+	{ "with a shared address, the primary must be known to be down",
+	    unblocked_replica_then_silent_primary, "", WAIT, true },
 	{ "a pause keeps a restarted replica acknowledging, and a manual change",
 	    replica_restarts_in_pause, "enable_acks_in_pause", WAIT, true },
 	{ "a frozen replica is forgotten", frozen_replica_is_forgotten,

@@ -254,6 +254,8 @@ check_server(struct check *c, struct checked_server *s)
 		check_filter_settings(c, s, my);
 	if (s->is_primary)
 		check_long_write(c, s, my);
+	if (s->is_primary && c->leads)
+		check_replica_logins(c, s, my);
 	check_transport(c, s, my);
 	check_startup(c, s, my);
 	check_writers(c, s, my);

@@ -103,6 +103,9 @@ void check_connection_limit(
 /* Lists the accounts and events that can write despite read_only. */
 void
 check_writers(struct check *c, struct checked_server *s, struct st_mysql *my);
+/* Stores from which host, and with which privileges, the replicas log in. */
+void check_replica_logins(
+    struct check *c, struct checked_server *primary, struct st_mysql *my);
 /* Remembers that a replica has filters. It needs no connection. */
 void check_filter_history(struct check *c, struct checked_server *s);
 void check_filter_settings(

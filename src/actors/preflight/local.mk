@@ -8,6 +8,7 @@ src_actors_libactors_a_SOURCES += \
 	%D%/checker_share.c \
 	%D%/checker_startup.c \
 	%D%/checker_startup.h \
+	%D%/checker_replica_login.c \
 	%D%/checker_transport.c \
 	%D%/checker_writers.c \
 	%D%/preflight.c \

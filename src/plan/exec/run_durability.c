@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The verbs of DurabilityPolicy: the semi-sync settings of a primary, and the
- * end of the dump thread of a replica that is gone.
+ * dump thread and login of a replica that is gone.
  */
 #include "config.h"
 
@@ -129,7 +129,7 @@ search(const struct lane *l, const struct dump_client *replica)
 }
 
 static void
-on_killed(struct lane *l)
+on_sent(struct lane *l)
 {
 	if (l->trouble.code != ERR_NONE)
 		lane_fail(l, l->trouble.code, "%s", l->trouble.text);
@@ -184,7 +184,7 @@ on_listed(struct lane *l)
 		list_mark_optional(l);
 		list_add(l, "FLUSH PRIVILEGES");
 	}
-	list_send_unkept(l, on_killed);
+	list_send_unkept(l, on_sent);
 }
 
 void
@@ -197,4 +197,14 @@ begin_end_dump(struct lane *l)
 		? "SHOW REPLICAS\n;\nSHOW PROCESSLIST"
 		: "SHOW SLAVE HOSTS\n;\nSHOW PROCESSLIST",
 	    lane_left(l), false, on_listed);
+}
+
+/* ---- LOGIN_BLOCK ---- */
+
+void
+begin_login_block(struct lane *l)
+{
+	list_begin(l);
+	list_add(l, lane_step(l)->text);
+	list_send_unkept(l, on_sent);
 }

@@ -528,7 +528,7 @@ lane_fn wait_on; /* for another slice */
 
 /* run_durability.c */
 bool durability_is_so(struct lane *l);
-lane_fn begin_end_dump;
+lane_fn begin_end_dump, begin_login_block;
 /* By the recorded set of its source; SEMI_ASIS if that has none. */
 enum semi run_recorded_semi_sync(const struct run *r, const struct instance *in);
 

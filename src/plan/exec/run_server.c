@@ -366,6 +366,7 @@ const struct verb_way verb_ways[VERBS] = {
 	[DO_DURABILITY] = { .is_so = durability_is_so, .seen = seen_so,
 	    .may_repeat = true },
 	[DO_END_DUMP] = { .begin = begin_end_dump },
+	[DO_LOGIN_BLOCK] = { .begin = begin_login_block },
 	[DO_LOCK_COMMITS] = { .begin = begin_lock_commits },
 	[DO_UNLOCK_COMMITS] = { .begin = begin_unlock_commits },
 	[DO_FLUSH_LOGS] = { .begin = begin_flush },

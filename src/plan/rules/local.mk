@@ -35,6 +35,7 @@ src_plan_libplan_a_SOURCES += \
 	%D%/reach.h \
 	%D%/relay_log.c \
 	%D%/relay_log.h \
+	%D%/removed_replica.c %D%/removed_replica.h \
 	%D%/replica_fault.c %D%/replica_fault.h \
 	%D%/replication_error.c \
 	%D%/replication_error.def \

@@ -16,6 +16,7 @@
 #include "plan/rules/durability.h"
 #include "plan/rules/reach.h"
 #include "plan/rules/relay_log.h"
+#include "plan/rules/removed_replica.h"
 #include "plan/sql.h"
 #include "plan/rules/semi.h"
 
@@ -134,6 +135,45 @@ make_disconnect_replica(struct making *m)
 		   .to = make_named(m, m->r->target),
 		   .limit = MAKE_HASTE,
 		   .why = "it could acknowledge while it is connected" });
+}
+
+enum err_code
+make_update_login_block(struct making *m)
+{
+	const struct world *w = m->w;
+	struct blocked_login *logins =
+	    arena_alloc(&m->p->arena, (w->n + 1) * sizeof *logins);
+	const struct member *source;
+	bool is_primary;
+	size_t n = 0;
+
+	if (make_fresh(m, m->r->server, &source) != ERR_NONE)
+		return m->err->code;
+	if (record_is_left_behind(w->control, m->r->server) &&
+	    !source->in->read_only)
+		return err_set(m->err, ERR_BUSY,
+		    "the former primary %s is not fenced yet",
+		    make_name(m, m->r->server));
+	is_primary = record_has_role(w->control, m->r->server, ROLE_PRIMARY);
+	for (size_t i = 0; is_primary && i < w->n; i++) {
+		const struct instance *in = w->at[i]->in;
+
+		if (removed_replica_needs_block(w, source->in, w->at[i]))
+			logins[n++] = (struct blocked_login){ in->key,
+				in->replication_user,
+				replica_login(w->control, in->key)->client };
+	}
+	m->p->title = plan_text(
+	    m->p, "update the login block of %s", make_name(m, m->r->server));
+	make_step(
+	    m, (struct step){ .verb = DO_LOGIN_BLOCK,
+		   .server = make_server(m, source),
+		   .to = PLAN_NOBODY,
+		   .text = login_block_sql(logins, n, &m->p->arena),
+		   .stays = true,
+		   .limit = MAKE_HASTE,
+		   .why = "only a recorded replica may acknowledge commits" });
+	return ERR_NONE;
 }
 
 /* ---- a new primary ---- */
@@ -357,6 +397,23 @@ warn_of_removed(const struct failover *f, const struct succession *s)
 	}
 }
 
+/* A primary that may be running must be unable to commit after its failover. */
+static enum err_code
+check_removed(const struct failover *f, uint64_t missing)
+{
+	struct making *m = f->m;
+	const struct member *removed =
+	    removed_replica_preventing_failover(m->w, f->old->in, missing);
+
+	if (removed == NULL || f->rewound || server_is_down(m->w, f->old))
+		return ERR_NONE;
+	return err_set(m->err, ERR_INVALID,
+	    "%s may still be running, and the unreachable semi-sync replica %s "
+	    "could acknowledge its commits after a failover. "
+	    "Bring either server back, or forget that replica if it is permanently lost" OR_ACCEPT_LOSS,
+	    make_name(m, f->old->in->key), make_name(m, removed->in->key));
+}
+
 enum err_code
 promise_check_ack_set(const struct failover *f, const struct succession *s,
     const struct control_ack_set *set)
@@ -373,9 +430,8 @@ promise_check_ack_set(const struct failover *f, const struct succession *s,
 		if (!promise_accounts_for(f, s, members.at[i]))
 			add_missing(f, members.at[i], &missing);
 	add_unrecorded(f, s, set, &missing);
-	if (missing.count < set->acks) {
-		warn_of_removed(f, s);
-		return ERR_NONE;
-	}
-	return refuse_missing(f, &missing, set->acks);
+	if (missing.count >= set->acks)
+		return refuse_missing(f, &missing, set->acks);
+	warn_of_removed(f, s);
+	return check_removed(f, missing.count);
 }
