@@ -18,6 +18,7 @@
 #include "recovery/brake.h"
 #include "job/extra.h"
 #include "authority/mutant.h"
+#include "job/doublewrite.h"
 #include "tap.h"
 
 const char *recovery_mutant = "";
@@ -748,12 +749,13 @@ test_cases(void)
 
 /* ---- how a clone ends ---- */
 
-static const char *clone_row;
+static const char *clone_row, *doublewrite_dir = "";
 
 static void
 with_clone_row(struct fixture *f)
 {
 	f->report[REPORT_SERVER].clone = clone_row;
+	f->report[REPORT_SERVER].doublewrite_dir = doublewrite_dir;
 	f->job.clone_mark = "100";
 	f->job.attempt = strstr(clone_row, "denied") != NULL ? 3 : 1;
 	f->result = (struct job_result){ .what = "CLONE",
@@ -783,6 +785,42 @@ test_clone_results(void)
 		ok(strstr(text, rows[i][1]) != NULL, "clone_status decides: %s",
 		    text);
 	}
+}
+
+/* Only data that the clone has left in place may keep its doublewrite files. */
+static void
+test_doublewrite(void)
+{
+	static const struct {
+		const char *clone_row;
+		bool keeps;
+	} rows[] = {
+		{ "Failed\t200\t0\t3862\t0\tdenied", true },
+		{ "Failed\t200\t0\t3707\t1\tno supervisor", false },
+		{ "In Progress\t200\t9\t0\t0\t", false },
+		{ "Completed\t200\t0\t0\t1\t", false },
+	};
+	const struct job_report cloned = { .doublewrite_dir =
+					       "/it's/#doublewrite-7-1000" };
+	char text[OUTCOME_MAX];
+	struct arena a;
+
+	doublewrite_dir = ".";
+	for (size_t i = 0; i < MEM_COUNT(rows); i++) {
+		clone_row = rows[i].clone_row;
+		play("copy", with_clone_row, text);
+		ok((strstr(text, "innodb_doublewrite_dir") != NULL) ==
+			rows[i].keeps,
+		    "doublewrite directory, row %zu: %s", i, text);
+	}
+	arena_init(&a);
+	is_str(doublewrite_new_directory_statement(
+		   &cloned, 8, (wall_t){ 2000000 }, &a),
+	    "SET PERSIST_ONLY innodb_doublewrite_dir = '/it''s/#doublewrite-8-2000'",
+	    "the next directory is beside the last one");
+	ok(!doublewrite_is_stale(&cloned, 7, &a), "the job knows its directory");
+	ok(doublewrite_is_stale(&cloned, 8, &a), "and that of an earlier job");
+	arena_fini(&a);
 }
 
 /* ---- what a cancellation reports ---- */
@@ -946,6 +984,7 @@ main(void)
 {
 	test_cases();
 	test_clone_results();
+	test_doublewrite();
 	test_cancellations();
 	test_catch_up();
 	test_failed_start();
