@@ -229,7 +229,8 @@ is_rival(const struct peers *s, const struct peer *x)
 		return false;
 	if (has_moved_replica(s, x->m))
 		return true;
-	if (is_wiped(history_executed(in, s->arena)) &&
+	if ((is_wiped(history_executed(in, s->arena)) ||
+		in->is_unused_installation) &&
 	    !history_is_empty(s->known))
 		return false;
 	switch (peers_origin(s, x->m)) {

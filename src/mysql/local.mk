@@ -5,6 +5,7 @@ src_mysql_libmysql_orc_a_CPPFLAGS = $(AM_CPPFLAGS) $(MARIADB_CFLAGS) \
 src_mysql_libmysql_orc_a_SOURCES = \
 	%D%/auth_plugins.c %D%/auth_plugins.h \
 	%D%/binlog_dump.c %D%/binlog_dump.h \
+	%D%/binlog_scan.c %D%/binlog_scan.h \
 	%D%/blocking.c %D%/blocking.h \
 	%D%/packets.c %D%/packets.h \
 	%D%/partial.c %D%/partial.h \

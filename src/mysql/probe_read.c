@@ -140,6 +140,7 @@ read_process(struct probe *p, struct rows *r)
 		return;
 	names->process = digest_str(digest_str(digest_num(DIGEST_START, names->port),
 	    names->hostname), r->value[0]);
+	p->memory->fixed.in.process = names->process & INT64_MAX;
 	digest_fixed(p->memory, r->value[0]);
 }
 

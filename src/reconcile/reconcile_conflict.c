@@ -133,6 +133,14 @@ resume_fence(struct pass *p, const struct subject *s)
 	return pass_update_member(p, s, &row);
 }
 
+/* Whether s has neither data of the cluster, nor any that clients wrote. */
+static bool
+has_no_data(const struct pass *p, const struct subject *s)
+{
+	return subject_is_stranger(p, s) &&
+	       !server_has_client_writes(s->in, p->arena);
+}
+
 bool
 rule_release(struct pass *p, const struct subject *s)
 {
@@ -153,7 +161,9 @@ rule_release(struct pass *p, const struct subject *s)
 	if (p->primary.m != NULL &&
 	    pass_top(p, world_find(p->w, p->primary.in->source_key)) == s->m)
 		return false;
-	stranger = !is_listed(p, s) && subject_is_stranger(p, s) &&
+	/* Until a failed primary is replaced, the clients may yet move to s. */
+	stranger = !is_listed(p, s) && has_no_data(p, s) && p->primary.seen &&
+		   rewind_of(p->c, p->primary.key) == NULL &&
 		   (pass_primary_writable(p) || p->authority.rival != s->m);
 	if (!stranger && !primary_goes_on(p, s))
 		return false;
@@ -182,7 +192,7 @@ is_ambiguous(const struct pass *p, const struct subject *s)
 		       (subject_opened_by_hand(s) && p->primary.seen &&
 			   p->primary.in->read_only);
 	return s->row->role == ROLE_REPLICA && !instance_is_replica(s->in) &&
-	       !subject_is_stranger(p, s);
+	       !has_no_data(p, s);
 }
 
 /* Whether s was a writer in the conflict, and may have the only copy of a

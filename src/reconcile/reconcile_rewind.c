@@ -87,6 +87,18 @@ writes_without_replicas(const struct pass *p, const struct subject *s)
 	return p->others > 0 && !s->in->read_only;
 }
 
+/* GTIDs that the server has used again do not show which member has which. */
+static bool
+may_be_kept(
+    const struct pass *p, const struct subject *s, const struct rewind *r)
+{
+	for (size_t i = 0; i < p->others; i++)
+		if (p->other[i].seen &&
+		    rewind_may_be_kept_by(s->in, p->other[i].in, r, p->arena))
+			return true;
+	return false;
+}
+
 static bool
 store_rewind(struct pass *p, const struct subject *s, const struct rewind *r)
 {
@@ -100,7 +112,7 @@ store_rewind(struct pass *p, const struct subject *s, const struct rewind *r)
 		     history_is_empty(history_common(
 			 had, history_executed(s->in, p->arena), p->arena)),
 	    .kept = !all_reachable(p) || is_kept(p, s->in, r->history) ||
-		    writes_without_replicas(p, s),
+		    may_be_kept(p, s, r) || writes_without_replicas(p, s),
 	    .history = fit_history(p, s, r->history), .owner = p->in->owner,
 	    .intact = r->before);
 	return true;

@@ -575,6 +575,10 @@ advise_on_loss(struct status *s, const struct control_rewind *row)
 
 		if (ahead.finding != NULL)
 			return ahead;
+		if (row->restarted && !rewind_lacks(p->m->in, row->history))
+			advice.finding =
+			    "it has used those GTIDs again, so its "
+			    "replicas may have other data";
 		if (!row->restarted)
 			advice = (struct advice){
 				"its replicas may miss later writes without an error",

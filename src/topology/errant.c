@@ -398,6 +398,37 @@ head_lacks(struct positions *ps, uint32_t head, const struct mariadb_gtid *g)
 	    (in->log_replica_updates && mariadb_pos_reached(state, *g));
 }
 
+/*
+ * An early write can be from a time as the primary. A head that was restored
+ * from a later backup has it, but its state does not name it. So the head must
+ * not have replicated that far, or must have logged a replicated GTID before g.
+ */
+static bool
+head_would_name(struct positions *ps, uint32_t head, const struct mariadb_gtid *g)
+{
+	const struct instance *in = ps->pl->at[head].in;
+	struct mariadb_pos state = errant_state(in, &ps->arena);
+
+	for (size_t k = 0; k < state.n; k++)
+		if (state.at[k].domain == g->domain && state.at[k].seq < g->seq &&
+		    state.at[k].server != in->server_id)
+			return true;
+	return !mariadb_pos_reached(
+	    history_parse_position(in->mariadb_slave_pos, &ps->arena).pos, *g);
+}
+
+/* Whether g, a local write of that member, is missing on the head. */
+static bool
+is_missing_write(struct positions *ps, uint32_t head, const struct instance *maker,
+    const struct mariadb_gtid *g)
+{
+	struct history found = history_parse_position(maker->gtid_errant, &ps->arena);
+
+	return head_lacks(ps, head, g) &&
+	    (!errant_is_early_write(maker, *g, &ps->arena) ||
+		errant_origin_reached(found.pos, *g) || head_would_name(ps, head, g));
+}
+
 /* g is from the state of i: a local write of i, or of a server above it. */
 static bool
 is_errant_local_write(struct positions *ps, uint32_t i,
@@ -412,7 +443,7 @@ is_errant_local_write(struct positions *ps, uint32_t i,
 		const struct mariadb_gtid *local = &ps->local[maker].at[k];
 
 		if (local->domain == g->domain && local->seq == g->seq)
-			return head_lacks(ps, head, g);
+			return is_missing_write(ps, head, ps->pl->at[maker].in, g);
 	}
 	return false;
 }

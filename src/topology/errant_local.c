@@ -83,11 +83,9 @@ is_same_log(
 		   entries_beyond(is, now->server_id, was, a).n == 0);
 }
 
-static const char *
-new_baseline(const struct instance *in, struct arena *a)
+const char *
+errant_baseline_text(struct mariadb_pos own, struct arena *a)
 {
-	struct mariadb_pos own = entries_beyond(errant_state(in, a),
-	    in->server_id, (struct mariadb_pos){ NULL, 0 }, a);
 	struct buf text = { 0 };
 
 	if (own.n == 0)
@@ -100,7 +98,7 @@ bool
 errant_track_baseline(
     struct instance *now, const struct instance *before, struct arena *a)
 {
-	now->mariadb_own_baseline = "";
+	now->mariadb_own_baseline = now->mariadb_own_setup = "";
 	/* After a promotion, replicas are compared with this state. */
 	if (!is_plain_replica(now))
 		return before != NULL && is_plain_replica(before);
@@ -110,21 +108,51 @@ errant_track_baseline(
 	if (before != NULL && !is_plain_replica(before))
 		return true;
 	if (before != NULL && before->mariadb_own_baseline[0] != '\0' &&
-	    is_same_log(now, before, a))
+	    is_same_log(now, before, a)) {
 		now->mariadb_own_baseline =
 		    arena_strdup(a, before->mariadb_own_baseline);
-	else
-		now->mariadb_own_baseline = new_baseline(now, a);
+		now->mariadb_own_setup =
+		    arena_strdup(a, before->mariadb_own_setup);
+	} else {
+		now->mariadb_own_baseline = errant_baseline_text(
+		    entries_beyond(errant_state(now, a), now->server_id,
+			(struct mariadb_pos){ NULL, 0 }, a),
+		    a);
+	}
 	return false;
+}
+
+bool
+errant_needs_setup(const struct instance *in)
+{
+	return in->mariadb_own_baseline[0] != '\0' &&
+	       strcmp(in->mariadb_own_baseline, EMPTY_BASELINE) != 0 &&
+	       in->mariadb_own_setup[0] == '\0';
+}
+
+static struct mariadb_pos
+writes_after(const struct instance *in, const char *baseline, struct arena *a)
+{
+	if (baseline[0] == '\0')
+		return (struct mariadb_pos){ NULL, 0 };
+	return entries_beyond(
+	    errant_state(in, a), in->server_id, parse(baseline, a), a);
 }
 
 struct mariadb_pos
 errant_local_writes(const struct instance *in, struct arena *a)
 {
-	if (in->mariadb_own_baseline[0] == '\0')
-		return (struct mariadb_pos){ NULL, 0 };
-	return entries_beyond(errant_state(in, a), in->server_id,
-	    parse(in->mariadb_own_baseline, a), a);
+	return writes_after(in,
+	    in->mariadb_own_setup[0] != '\0' ? in->mariadb_own_setup
+					     : in->mariadb_own_baseline,
+	    a);
+}
+
+bool
+errant_is_early_write(
+    const struct instance *in, struct mariadb_gtid g, struct arena *a)
+{
+	return errant_origin_reached(parse(in->mariadb_own_baseline, a), g);
 }
 
 bool
@@ -162,7 +190,7 @@ is_state_outdated(const struct instance *in)
 	    !has_origin(in->mariadb_binlog_pos, in->server_id))
 		return false;
 	arena_init(&a);
-	outdated = errant_local_writes(in, &a).n == 0 &&
+	outdated = writes_after(in, in->mariadb_own_baseline, &a).n == 0 &&
 		   entries_beyond(parse(in->mariadb_binlog_pos, &a),
 		       in->server_id, errant_state(in, &a), &a)
 			   .n > 0;

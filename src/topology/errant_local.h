@@ -4,8 +4,11 @@
  *
  * The state has the last GTID of each server id in each domain, but not when it
  * was logged. A replica's own entry may come from its setup, or from its time
- * as a primary. It proves a local write only if it has advanced beyond the
- * baseline: the own entries when the server was first seen as a replica.
+ * as a primary. An entry proves a local write if it has advanced beyond the
+ * baseline: the own entries when the server was first seen as a replica. An
+ * entry of the baseline is an "early write" unless the binary logs show that it
+ * belongs to the setup (mysql/binlog_scan.c). An early write is errant only if
+ * the primary provably never had it.
  */
 #ifndef ORC_TOPOLOGY_ERRANT_LOCAL_H
 #define ORC_TOPOLOGY_ERRANT_LOCAL_H
@@ -23,9 +26,16 @@ struct mariadb_pos errant_state(const struct instance *in, struct arena *a);
 bool errant_track_baseline(
     struct instance *now, const struct instance *before, struct arena *a);
 
-/* The last local write in each domain that has one. */
+/* The text for mariadb_own_baseline or mariadb_own_setup. */
+const char *errant_baseline_text(struct mariadb_pos own, struct arena *a);
+/* Whether mariadb_own_setup has yet to be read. */
+bool errant_needs_setup(const struct instance *in);
+
+/* The last local write in each domain that has one, also an early write. */
 struct mariadb_pos
 errant_local_writes(const struct instance *in, struct arena *a);
+bool errant_is_early_write(
+    const struct instance *in, struct mariadb_gtid g, struct arena *a);
 bool errant_has_local_writes(const struct instance *in);
 
 /*

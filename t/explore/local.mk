@@ -98,6 +98,7 @@ EXTRA_DIST += %D%/Explore/Actions.pm %D%/Explore/Availability.pm \
 	%D%/lists/relay-log-lost-after-primary-restart.actions \
 	%D%/lists/backup-names-inherited-history.actions \
 	%D%/lists/backup-shows-wipe.actions \
+	%D%/lists/cutover-to-wiped-replica.actions \
 	%D%/lists/closed-writer-in-recovery.actions \
 	%D%/lists/discarded-backlog.actions \
 	%D%/lists/forgotten-primary-is-wiped.actions \

@@ -173,6 +173,7 @@ previous_gtids(const struct stmt *st, const struct model_log *log,
     const struct model_file *f, struct event *e)
 {
 	struct model_set before = { 0 };
+	char state[VALUE_MAX];
 
 	model_set_copy(&before, &st->s->purged);
 	for (uint32_t i = 0; i < log->n && log->run[i].ordinal < f->first; i++)
@@ -181,8 +182,9 @@ previous_gtids(const struct stmt *st, const struct model_log *log,
 			    log->run[i].first.gno,
 			    log->run[i].first.gno + log->run[i].n - 1);
 	e->type = st->s->mariadb ? "Gtid_list" : "Previous_gtids";
+	stmt_log_state(st->s, f->first, state);
 	if (st->s->mariadb)
-		strcpy(e->info, "[]");
+		snprintf(e->info, sizeof e->info, "[%.500s]", state);
 	else
 		stmt_gtid_text(st, &before, e->info, sizeof e->info);
 	model_set_free(&before);
@@ -293,6 +295,25 @@ stmt_binlog_events(struct stmt *st)
 		list_events(st, &st->s->binlog, false);
 	else
 		stmt_fail(st, 1381, "You are not using binary logging");
+}
+
+void
+stmt_binlog_gtid_pos(struct stmt *st)
+{
+	static const char *const column = "BINLOG_GTID_POS";
+	const struct model_log *log = &st->s->binlog;
+	char name[MODEL_TEXT_MAX + 16], state[VALUE_MAX];
+
+	rows_put_result(st->out, &column, 1, 1);
+	for (uint32_t i = 0; i < log->files; i++) {
+		model_file_name(st->s->log_base, log->file[i].number, name);
+		if (strstr(st->text, name) == NULL)
+			continue;
+		stmt_log_state(st->s, log->file[i].first, state);
+		stmt_put(st, state);
+		return;
+	}
+	rows_put_value(st->out, NULL, 0);
 }
 
 void

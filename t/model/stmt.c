@@ -200,6 +200,7 @@ static const struct {
 	{ "SET sql_log_bin = ", stmt_ok }, /* before that statement */
 	{ SET_LOGIN_BLOCK, set_login_block },
 	{ "SELECT RIGHT(UUID(), 17)", no_rows },
+	{ "SELECT BINLOG_GTID_POS(", stmt_binlog_gtid_pos },
 	{ "SELECT @@global.", stmt_select_variables },
 	{ "SHOW REPLICA STATUS", stmt_replica_status },
 	{ "SHOW SLAVE STATUS", stmt_slave_status },

@@ -56,6 +56,8 @@ void stmt_select_variables(struct stmt *st);
 void stmt_gtid_text(const struct stmt *st, const struct model_set *set,
     char *out, size_t size);
 void stmt_pos_text(const struct model_gtid *pos, char *out, size_t size);
+/* gtid_binlog_state before that ordinal of the log; out has VALUE_MAX bytes. */
+void stmt_log_state(const struct model_server *s, uint64_t ordinal, char *out);
 void stmt_current_pos(const struct model_server *s, struct model_gtid *pos);
 /* false: malformed. */
 bool stmt_gtid_set(const struct stmt *st, const char *text,
@@ -101,6 +103,7 @@ void stmt_select(struct stmt *st);
 /* ---- events.c ---- */
 void stmt_binary_logs(struct stmt *st);
 void stmt_binlog_events(struct stmt *st);
+void stmt_binlog_gtid_pos(struct stmt *st); /* only at the start of a file */
 void stmt_relaylog_events(struct stmt *st);
 void stmt_flush(struct stmt *st);
 void stmt_purge(struct stmt *st);

@@ -238,9 +238,8 @@ number_variable(const struct stmt *st, const char *name, char *out)
 	return false;
 }
 
-/* The last of each server in each domain that was ever in the log. */
-static void
-log_state(const struct model_server *s, char *out)
+void
+stmt_log_state(const struct model_server *s, uint64_t ordinal, char *out)
 {
 	struct model_gtid at[32];
 	size_t n = 0, len = 0;
@@ -248,7 +247,8 @@ log_state(const struct model_server *s, char *out)
 	for (uint32_t i = 0; i < MODEL_DOMAINS_MAX; i++)
 		if (s->before_log[i].seq > 0)
 			at[n++] = s->before_log[i];
-	for (uint32_t i = 0; i < s->binlog.n; i++) {
+	for (uint32_t i = 0;
+	     i < s->binlog.n && s->binlog.run[i].ordinal < ordinal; i++) {
 		const struct model_run *r = &s->binlog.run[i];
 		size_t k = 0;
 
@@ -279,7 +279,7 @@ mariadb_variable(const struct stmt *st, const char *name, char *out)
 	if (strcasecmp(name, "gtid_binlog_pos") == 0)
 		stmt_pos_text(s->log_pos, out, VALUE_MAX);
 	else if (strcasecmp(name, "gtid_binlog_state") == 0)
-		log_state(s, out);
+		stmt_log_state(s, s->binlog.next, out);
 	else if (strcasecmp(name, "gtid_slave_pos") == 0)
 		stmt_pos_text(s->replica_pos, out, VALUE_MAX);
 	else if (strcasecmp(name, "gtid_current_pos") == 0)

@@ -66,13 +66,13 @@ Scenario->run(
 		my ($s) = @_;
 		$s->begin;
 		$s->daemon->stop;
-		for my $name (qw(b c)) {
-			$s->sql($name, 'STOP SLAVE; RESET SLAVE ALL');
-		}
+		$s->topology->isolate($_) for qw(b c);
+		$s->erase($_) for qw(b c);
 		$s->daemon->start;
 		$s->await_probes(2);
 		for my $name (qw(b c)) {
 			local_write($s, $name);
+			$s->set($name, read_only => 1);
 			$s->topology->replicate($name, 'a');
 		}
 		$s->write_row(qw(b c)) for 1 .. 3;

@@ -69,6 +69,9 @@ struct mem {
 	/* The source as published at this member's last probe; or NULL. */
 	const struct inst_rec *source;
 	const struct inst_rec *best_receiver; /* as in struct health */
+	/* The first probe after its I/O thread last lost its source; or NULL. */
+	const struct inst_rec *disconnected;
+	wall_t disconnected_at;
 	wall_t best_received;		      /* the time of that probe */
 	/*
 	 * The last probe had a lower binlog position. A probe reads the GTIDs first,
@@ -377,6 +380,8 @@ show(struct cluster_snap *snap, struct mem *m, dur_t lag)
 
 		*r = *m->rewind;
 		r->history = arena_strdup(&snap->arena, r->history);
+		if (r->started_with != NULL)
+			r->started_with = arena_strdup(&snap->arena, r->started_with);
 		to->health.rewind = r;
 	}
 }
@@ -425,6 +430,7 @@ free_mem(struct cluster *cl, struct mem *m)
 	shared_unref(m->source);
 	shared_unref(m->best_receiver);
 	commit_samples_clear(&m->commits);
+	shared_unref(m->disconnected);
 	mem_free(m->error_text);
 	mem_free(m->doubt);
 	mem_free(m->rewind);
@@ -617,10 +623,16 @@ take_health(struct mem *m, struct bin health)
 static void
 store_rewind(struct cluster *cl, struct mem *m, struct rewind r)
 {
+	size_t size = strlen(r.history) + 1;
+	struct rewind *copy = mem_alloc(sizeof r + size +
+	    (r.started_with != NULL ? strlen(r.started_with) + 1 : 0));
+
+	r.history = strcpy((char *)(copy + 1), r.history);
+	if (r.started_with != NULL)
+		r.started_with = strcpy((char *)(copy + 1) + size, r.started_with);
+	*copy = r;
 	mem_free(m->rewind);
-	m->rewind = mem_alloc(sizeof r + strlen(r.history) + 1);
-	r.history = strcpy((char *)(m->rewind + 1), r.history);
-	*m->rewind = r;
+	m->rewind = copy;
 	watch_news(cl->watch);
 }
 
@@ -637,6 +649,30 @@ note_binlog_reset(struct mem *m, const struct instance *was)
 		m->binlog_reset = m->health.last_seen;
 	}
 	arena_fini(&a);
+}
+
+/*
+ * What replicas had received from a root when they lost it, after its last probe.
+ * A replica in another binary log may have events from after the restart.
+ */
+static struct history
+sent_before_failure(const struct cluster *cl, const struct member *root,
+    struct arena *a)
+{
+	struct history sent = { 0 };
+
+	for (const struct mem *m = cl->members; m != NULL; m = m->hh.next) {
+		const struct instance *in =
+		    m->disconnected != NULL ? &m->disconnected->in : NULL;
+
+		if (in != NULL && m->disconnected_at.us > root->health.last_seen.us &&
+		    key_eq(in->source_key, root->in->key) &&
+		    strcmp(in->read_coord.file, root->in->self_coord.file) == 0)
+			sent = history_union(sent, history_parse(
+			    in->using_mariadb_gtid ? in->mariadb_io_pos :
+			    in->retrieved_gtid_set, a), a);
+	}
+	return sent;
 }
 
 /* Compares the new facts of a topology root with the previous ones. */
@@ -661,7 +697,10 @@ note_rewind(struct cluster *cl, struct ctx *ctx, struct mem *m,
 		if (!other->gone && rewind_infer_reset(&reset, was,
 		    latest(other), app_of(ctx)->started, &a))
 			now.health.rewind = &reset;
-	if (rewind_detect(&r, was, &now, app_of(ctx)->started, &a))
+	if (now.in->start_gtids_read != 0 && rewind_detect_at_start(&r, was, &now,
+	    sent_before_failure(cl, was, &a), &a))
+		store_rewind(cl, m, r);
+	else if (rewind_detect(&r, was, &now, app_of(ctx)->started, &a))
 		store_rewind(cl, m, r);
 	arena_fini(&a);
 }
@@ -719,6 +758,11 @@ note_io_progress(struct cluster *cl, struct mem *m)
 
 	/* The first probe after a lost connection shows all that was received. */
 	note_best_receiver(m, source != NULL || first ? source : find(cl, in->source_key));
+	if (source == NULL && !first) {
+		shared_unref(m->disconnected);
+		m->disconnected = shared_ref(m->next != NULL ? m->next : m->rec);
+		m->disconnected_at = m->health.last_seen;
+	}
 	backlog_measure(&m->backlog, in, m->health.last_seen);
 	if (!instance_has_source(in) || !in->read_only)
 		commit_samples_add(&m->commits, in, m->health.last_seen,

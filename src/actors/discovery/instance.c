@@ -178,11 +178,8 @@ check_facts(struct inst *in, struct ctx *ctx, struct err *err)
 		return err->code;
 	instance_add_worker_state(in, facts);
 	relay_log_track_sync(facts, in->told.raw);
-	if (errant_track_baseline(facts, in->told.raw, &in->arena)) {
-		probe_memory_expire(&in->memory);
-		probe_memory_distrust(&in->memory);
-	}
 	take_facts(in, ctx, filed);
+	instance_end_scans(in);
 	return ERR_NONE;
 }
 
@@ -338,7 +335,8 @@ run_next(struct inst *in, struct ctx *ctx)
 	uint32_t known;
 
 	if (text == NULL) {
-		finish_probe(in, ctx);
+		if (!instance_begin_scans(in, ctx))
+			finish_probe(in, ctx);
 		return;
 	}
 	if (left.us < 1000)
@@ -580,6 +578,11 @@ is_outdated(struct inst *in, const struct probe_reply *r)
 static void
 take_reply(struct inst *in, struct ctx *ctx, const struct probe_reply *r)
 {
+	if (in->binlog.subject != SCAN_NONE) {
+		if (!instance_continue_scans(in, ctx, r))
+			finish_probe(in, ctx);
+		return;
+	}
 	if (is_outdated(in, r)) {
 		in->restarted = true;
 		free_probe(in);

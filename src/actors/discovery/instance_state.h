@@ -10,6 +10,7 @@
  *	instance_pace.c   partial polls, and overload
  *	instance_heartbeat.c heartbeats, and unanswered statements
  *	instance_restart.c restarts that an unanswered probe would hide
+ *	instance_binlog.c facts that only the binary logs show
  *	instance_commits.c do clients wait for their commits?
  */
 #ifndef ORC_ACTORS_DISCOVERY_INSTANCE_STATE_H
@@ -21,6 +22,7 @@
 #include "actors/classes.h"
 #include "actors/discovery/cluster.h"
 #include "topology/health.h"
+#include "mysql/binlog_scan.h"
 #include "mysql/disk_errors.h"
 
 enum {
@@ -163,6 +165,14 @@ struct inst {
 		uint32_t serial; /* of the unanswered query; 0: none */
 		bool found;	 /* a restart, during the probe that is running */
 	} restart_check;
+
+	struct {
+		enum binlog_subject subject; /* that the probe waits for */
+		struct binlog_scan scan;
+		mono_t began;	  /* the first scan of this probe */
+		bool restarted;	  /* since the previous probe */
+		mono_t setup_due; /* after a failure of SCAN_OWN_SETUP */
+	} binlog;
 
 	addr_t cluster; /* ADDR_NONE: no place yet */
 	struct left *leaving; /* LEAVING_MAX; NULL: none yet */
@@ -322,6 +332,16 @@ void instance_check_restart(struct inst *in, struct ctx *ctx);
 bool instance_on_restart_check(struct inst *in, struct ctx *ctx,
     const struct msg *m);
 void instance_end_restart_check(struct inst *in, struct ctx *ctx);
+
+/* instance_binlog.c */
+
+/* After the last statement of a probe. True: the probe waits for a scan. */
+bool instance_begin_scans(struct inst *in, struct ctx *ctx);
+/* Takes the reply to a scan. True: the probe waits for another reply. */
+bool instance_continue_scans(struct inst *in, struct ctx *ctx,
+    const struct probe_reply *r);
+/* After the facts of the probe were taken. */
+void instance_end_scans(struct inst *in);
 
 /* instance_applier.c */
 

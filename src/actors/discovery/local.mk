@@ -21,6 +21,7 @@ src_actors_libactors_a_SOURCES += \
 	%D%/instance.c \
 	%D%/instance_address.c \
 	%D%/instance_applier.c \
+	%D%/instance_binlog.c \
 	%D%/instance_commits.c \
 	%D%/instance_disk.c \
 	%D%/instance_heartbeat.c \

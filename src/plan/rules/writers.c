@@ -74,8 +74,10 @@ is_empty_beside(const struct member *b, const struct member *server)
 	bool empty;
 
 	arena_init(&a);
-	empty = history_is_empty(history_executed(b->in, &a)) &&
-		server_order(server->in, b->in) == HISTORY_AHEAD;
+	empty = (b->in->is_unused_installation ||
+		    history_is_empty(history_executed(b->in, &a))) &&
+		server_coverage(b->in, BASIS_EXECUTED, server->in,
+		    BASIS_COMMITTED) == COVERAGE_LACKS;
 	arena_fini(&a);
 	return empty;
 }

@@ -22,7 +22,7 @@ enum writer_kind {
 	 * that fell behind while the server was in service.
 	 */
 	WRITER_UNLESS_RECEIVING = 1 << 7,
-	/* Omit a server that has no transaction, if "server" has some. */
+	/* Omit an empty or unused server, if "server" has transactions. */
 	WRITER_UNLESS_EMPTY = 1 << 8,
 };
 

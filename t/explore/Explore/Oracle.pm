@@ -315,7 +315,7 @@ sub on_decision {
 	my $c = $self->{c};
 	$self->{unproven} = any { $c->name_of_key($_->{Key}) eq $name && $_->{Role} eq 'former-primary' }
 	    @{ $c->{record}{Members} };
-	$self->{decision} = { time => $c->now, unrelated => $self->{reset}{$name} || $self->{replaced}{$name} };
+	$self->{decision} = { time => $c->now };
 	$self->{unrecorded}{$name} = 1;
 	$self->allow_begun_adoption($name) if $name eq $c->recorded_primary;
 	return;
@@ -347,8 +347,6 @@ sub review_decision {
 	return delete $self->{decision} if $old eq $new;
 	my $reopened = $c->is_writable($old) && !$c->seen($old)->{source} && !$self->{replaced}{$old}
 	    && ($c->replicas_of($old) || ($c->{host_changed}{$old} // $NEVER) < $decision->{time});
-	# A promoted server without the cluster's GTIDs is no rival of a replaced primary.
-	$reopened ||= $decision->{unrelated} && $self->{replaced}{$old} && $c->is_writable($old);
 	my $vanished = (!$c->is_writable($new) || $self->{rewound}{$new}) && !$c->replicas_of($new)
 	    && (!$self->{replaced}{$old} || $c->replicas_of($old) && !$self->missing_rows($old));
 	my $overruled = $vanished && $self->{rewound}{$new}

@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The instance actor: completes a probe with facts from the binary logs; see
+ * mysql/binlog_scan.h. That is needed only after a restart, for a wiped server,
+ * and once for a MariaDB replica that has GTIDs of its own.
+ */
+#include "config.h"
+
+#include "actors/discovery/instance_state.h"
+
+#include "analysis/rewind.h"
+#include "topology/errant_local.h"
+#include "topology/network_limits.h"
+#include "topology/position/coord.h"
+
+#define SETUP_RETRY_AFTER DUR_S(600)
+
+/*
+ * Without a restart, the header of the current binary log lacks recent commits
+ * too, so this needs proof. Uptime alone is too coarse, and the value that
+ * identifies a process also changes if the clock of the server steps back.
+ */
+static bool
+has_certainly_restarted(const struct inst *in, struct ctx *ctx)
+{
+	uint64_t process = probe_facts(in->probe)->process;
+	struct member was = { .health = in->health };
+	struct member now = { .health = { .last_seen = act_wall(ctx),
+				  .uptime = in->probe->uptime } };
+
+	if (in->told.raw == NULL ||
+	    wall_sub(in->health.last_seen, server_booted(&now)).us >
+		START_TIME_ERROR.us)
+		return false;
+	return process != 0 && in->told.raw->process != 0
+		   ? process != in->told.raw->process
+		   : server_restarted(&now, server_booted(&was));
+}
+
+/* Whether the server has lost its data, and has only its own GTIDs. */
+static bool
+is_wiped(const struct inst *in, const struct instance *now, struct arena *a)
+{
+	const struct instance *was = in->told.raw;
+	struct history has;
+
+	if (was == NULL || instance_has_source(now) ||
+	    !(was->is_unused_installation || in->binlog.restarted))
+		return false;
+	has = history_logged(now, a);
+	return history_contains(
+		   history_of_origin(has, server_identity(now, a), a), has) &&
+	       (was->is_unused_installation || instance_has_source(was) ||
+		   history_lacks(has, history_executed(was, a)));
+}
+
+/* Whether the subject needs a scan. Otherwise its fact is set here. */
+static bool
+needs_scan(struct inst *in, struct ctx *ctx, enum binlog_subject subject)
+{
+	const struct instance *was = in->told.raw;
+	struct instance *now = probe_facts(in->probe);
+	struct arena *a = &in->arena;
+	bool has_files =
+	    !coord_is_none(&now->self_coord) && now->binlog_engine[0] == '\0';
+
+	switch (subject) {
+	case SCAN_START_GTIDS:
+		/* Only a server's own GTIDs can be used a second time. */
+		return in->binlog.restarted && has_files &&
+		       !instance_has_source(was) &&
+		       !history_is_empty(rewind_reusable(was, now, a));
+	case SCAN_UNUSED_INSTALLATION:
+		if (!is_wiped(in, now, a))
+			return false;
+		now->is_unused_installation =
+		    history_is_empty(history_logged(now, a)) ||
+		    (was->is_unused_installation && !in->binlog.restarted &&
+			coord_eq(&was->self_coord, &now->self_coord));
+		return has_files && !now->is_unused_installation;
+	case SCAN_OWN_SETUP:
+		return has_files && errant_needs_setup(now) &&
+		       act_now(ctx).us >= in->binlog.setup_due.us;
+	case SCAN_NONE: break;
+	}
+	return false;
+}
+
+static void
+note_result(struct inst *in, struct ctx *ctx)
+{
+	struct instance *facts = probe_facts(in->probe);
+
+	if (in->binlog.scan.found && in->binlog.subject == SCAN_START_GTIDS)
+		facts->start_gtids_read = (uint64_t)act_wall(ctx).us;
+	if (in->binlog.scan.found)
+		return;
+	if (in->binlog.subject == SCAN_OWN_SETUP)
+		in->binlog.setup_due =
+		    mono_add(act_now(ctx), SETUP_RETRY_AFTER);
+	act_log(ctx, LOG_WARNING,
+	    "Cannot read the binary logs, so the check for %s is incomplete. "
+	    "Check that the topology account has REPLICATION SLAVE (MySQL) or "
+	    "BINLOG MONITOR (MariaDB)",
+	    in->binlog.subject == SCAN_START_GTIDS ? "lost transactions"
+	    : in->binlog.subject == SCAN_OWN_SETUP ? "errant transactions"
+						   : "writes of clients");
+}
+
+/* Sends the next query of this scan or a later one. False: none is left. */
+static bool
+continue_scans(struct inst *in, struct ctx *ctx)
+{
+	dur_t limit = network_limit_above(
+	    NET_STATEMENT, NET_SHORT_QUERY, in->health.round_trip);
+	struct instance *facts = probe_facts(in->probe);
+	const char *query;
+
+	while ((query = binlog_scan_query(&in->binlog.scan)) == NULL) {
+		if (in->binlog.subject != SCAN_NONE)
+			note_result(in, ctx);
+		do
+			in->binlog.subject =
+			    (in->binlog.subject + 1) % BINLOG_SUBJECTS;
+		while (in->binlog.subject != SCAN_NONE &&
+		       !needs_scan(in, ctx, in->binlog.subject));
+		if (in->binlog.subject == SCAN_NONE)
+			return false;
+		binlog_scan_begin(&in->binlog.scan, in->binlog.subject, facts,
+		    in->told.raw != NULL ? &in->told.raw->self_coord : NULL,
+		    &in->arena);
+	}
+	/* The server has answered, so a slow scan is not a failure. */
+	act_cancel(ctx, &in->slow);
+	in->serial = act_request(ctx, in->session, session_run, limit,
+	    .generation = in->memory.generation, .text = query,
+	    .limit_us = limit.us);
+	return true;
+}
+
+bool
+instance_begin_scans(struct inst *in, struct ctx *ctx)
+{
+	if (in->probe->err.code != ERR_NONE || in->probe->unchanged)
+		return false;
+	if (errant_track_baseline(
+		probe_facts(in->probe), in->told.raw, &in->arena)) {
+		probe_memory_expire(&in->memory);
+		probe_memory_distrust(&in->memory);
+	}
+	in->binlog.restarted = has_certainly_restarted(in, ctx);
+	in->binlog.began = act_now(ctx);
+	in->binlog.scan = (struct binlog_scan){ .next.file = "" };
+	return continue_scans(in, ctx);
+}
+
+bool
+instance_continue_scans(
+    struct inst *in, struct ctx *ctx, const struct probe_reply *r)
+{
+	/* The server may have restarted again. The next probe repeats all. */
+	if (r->stale || r->code == ERR_UNREACHABLE || r->code == ERR_BUSY) {
+		in->binlog.subject = SCAN_NONE;
+		probe_memory_distrust(&in->memory);
+		err_set(&in->probe->err, ERR_BUSY,
+		    "the connection was lost while the binary logs were read");
+		return false;
+	}
+	binlog_scan_take(&in->binlog.scan,
+	    r->code == ERR_NONE ? r->rows : (struct bin){ 0 });
+	if (continue_scans(in, ctx))
+		return true;
+	in->probe->uptime +=
+	    (uint64_t)(mono_sub(act_now(ctx), in->binlog.began).us /
+		       DUR_S(1).us);
+	return false;
+}
+
+void
+instance_end_scans(struct inst *in)
+{
+	const struct instance *facts = in->told.raw;
+
+	/* A poll would keep these facts, which hold for one probe only. */
+	if (facts->start_gtids_read != 0 || facts->is_unused_installation)
+		probe_memory_distrust(&in->memory);
+}
