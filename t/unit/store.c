@@ -402,6 +402,8 @@ test_control(void)
 	DO(c, note_relaxed_flush, .at = AT(6), .key = k, .sync_binlog = 1,
 	    .flush_log_at_commit = 1);
 	DO(c, raise_level, .at = AT(6), .level = 7);
+	DO(c, note_pending_hooks, .at = AT(6), .uid = "1:aa",
+	    .next = "PostFailoverProcesses");
 	DO(c, note_forgotten_servers, .at = AT(6), .keys = { &k, 1 }, .identity = "1",
 	    .history = "0-1-5");
 	DO(c, note_received, .at = AT(6), .key = k, .epoch = record_of(c, k)->epoch,
