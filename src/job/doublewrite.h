@@ -31,8 +31,8 @@ bool doublewrite_has_files(const struct job_report *server);
  * must share its connection with CLONE, because a restart in between would fill
  * that directory with pages of the old data. The text is in a.
  */
-const char *doublewrite_new_directory_statement(const struct job_report *server,
-    uint64_t job, wall_t now, struct arena *a);
+const char *doublewrite_new_directory_statement(
+    const struct job_report *server, uint64_t job, wall_t now, struct arena *a);
 
 /* Whether the server has ignored the directory that this job has persisted. */
 bool doublewrite_is_stale(

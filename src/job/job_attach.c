@@ -228,7 +228,7 @@ has_probed_replicas(const struct turn *t, struct key source)
 	return true;
 }
 
-/* No variable shows --no-defaults, so the checks cannot refuse such a server. */
+/* No variable shows --no-defaults, so no check can refuse such a server. */
 static void
 succeed_rebuild(struct turn *t)
 {

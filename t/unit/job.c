@@ -818,7 +818,8 @@ test_doublewrite(void)
 		   &cloned, 8, (wall_t){ 2000000 }, &a),
 	    "SET PERSIST_ONLY innodb_doublewrite_dir = '/it''s/#doublewrite-8-2000'",
 	    "the next directory is beside the last one");
-	ok(!doublewrite_is_stale(&cloned, 7, &a), "the job knows its directory");
+	ok(!doublewrite_is_stale(&cloned, 7, &a),
+	    "the job knows its directory");
 	ok(doublewrite_is_stale(&cloned, 8, &a), "and that of an earlier job");
 	arena_fini(&a);
 }
