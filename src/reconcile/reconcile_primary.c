@@ -14,6 +14,8 @@
 #include "plan/rules/reach.h"
 #include "plan/rules/writers.h"
 #include "plan/sql.h"
+#include "plan/rules/down.h"
+#include "plan/rules/removed_replica.h"
 #include "reconcile/reconcile_pass.h"
 #include "recovery/vacancy.h"
 
@@ -321,6 +323,23 @@ was_repaired(struct pass *p, const struct subject *s,
 	       note_eligibility(p, s) && s->in->sql_running;
 }
 
+/* Whether a removed replica has prevented that failover, and no longer does. */
+static bool
+is_removed_replica_resolved(
+    struct pass *p, const struct control_recovery *failed)
+{
+	struct attempt *a = pass_attempt(p, &p->primary);
+
+	if (p->primary.m == NULL)
+		return false;
+	if (server_is_down(p->w, p->primary.m) ||
+	    removed_replica_preventing_failover(p->w, p->primary.in, 0) == NULL)
+		return a->missed_recovery == failed->id;
+	a->missed_recovery = failed->id;
+	pass_wake(p, WAKE_LATER);
+	return false;
+}
+
 /* Why another attempt need not wait for the failed one; or NULL. */
 static const char *
 why_retry_at_once(struct pass *p, const struct control_recovery *failed)
@@ -330,6 +349,8 @@ why_retry_at_once(struct pass *p, const struct control_recovery *failed)
 			       server_restarted(p->primary.m, failed->began)
 			   ? "the primary is in service again"
 			   : NULL;
+	if (is_removed_replica_resolved(p, failed))
+		return "no removed replica can acknowledge to the primary";
 	/* A failed failover asks for the replicas that are down to be started.
 	 */
 	for (size_t i = 0; i < p->others; i++) {

@@ -180,7 +180,7 @@ for my $case (grep { $_->[0] =~ ($ARGV[0] || q{.}) } @CASES) {
 	my ($name, $play) = @$case;
 	for my $flavour (Topology::flavours_for($name)) {
 		subtest "$flavour: $name" => sub {
-			my $absent = Trial->missing($flavour);
+			my $absent = Topology->missing($flavour);
 			plan skip_all => $absent if $absent;
 			eval { $play->($flavour); 1 } or fail($@);
 		} or diag($d ? $d->log : ());

@@ -547,7 +547,7 @@ unblocked_replica_then_silent_primary(struct scene *s)
 	write_for(s, 90000);
 	EXPECT(s, s->b->read_only);
 	scene_kill(s->a);
-	write_for(s, 60000);
+	write_for(s, 10000);
 	EXPECT(s, scene_is_primary(s, s->b));
 }
 
