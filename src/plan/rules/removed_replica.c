@@ -6,7 +6,7 @@
 
 #include <strings.h>
 
-#include "plan/rules/down.h"
+#include "control/job.h"
 #include "plan/rules/durability.h"
 #include "topology/host.h"
 
@@ -106,6 +106,10 @@ removed_replica_may_acknowledge(const struct world *w,
     const struct instance *primary, const struct member *m)
 {
 	if (!m->in->semi_sync_replica_enabled || !is_removed(w, primary, m))
+		return false;
+	/* A job has stopped it, and its restart ends the semi-sync setting. */
+	if (m->in->io_state == THREAD_STOPPED &&
+	    server_hold(w->control, m->in->key) != HOLD_NONE)
 		return false;
 	/* With an obstacle, the block is ineffective or is being removed. */
 	return !login_block_has(primary, m->in->key) ||
