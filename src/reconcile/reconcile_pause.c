@@ -13,6 +13,8 @@
 #include "reconcile/reconcile_pass.h"
 #include "topology/position/compare.h"
 
+#define LONG_AGO ((wall_t){ 1 })
+
 /*
  * A replica does not acknowledge what it has received without semi-sync. On
  * MariaDB the release ends that wait, so the replica must have those commits.
@@ -39,12 +41,16 @@ rule_enable_acks_in_pause(struct pass *p, const struct subject *s)
 	const struct control_ack_set *set = ack_set_of(p->c, p->primary.key);
 	struct attempt *a;
 
-	if (set == NULL || !s->seen || !ack_list_has(set->members, s->key) ||
+	if (set == NULL || !ack_list_has(set->members, s->key) ||
 	    p->w->policy->durability.mode == DURABILITY_OFF)
 		return false;
 	a = pass_attempt(p, s);
-	if (s->in->semi_sync_replica_enabled &&
-	    s->m->health.uptime >= UPTIME_MIN_S)
+	/* Start times are too coarse to show two restarts within seconds. */
+	if (subject_fails_fast(s))
+		a->semi_sync_boot = LONG_AGO;
+	if (!s->seen)
+		return false;
+	if (s->in->semi_sync_replica_enabled)
 		a->semi_sync_boot = server_booted(s->m);
 	a->owes_release &= record_is_paused(p->record, p->w->now);
 	if (!record_is_paused(p->record, p->w->now) ||
