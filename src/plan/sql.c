@@ -174,6 +174,15 @@ sql_semi_sync_waits_alone(const struct instance *in)
 	    "rpl_semi_sync_master_wait_no_slave";
 }
 
+void
+sql_add_lossless_wait_point(struct buf *b, const struct instance *in)
+{
+	if (strcmp(in->semi_sync_wait_point, "AFTER_COMMIT") == 0)
+		buf_printf(b, "%s GLOBAL rpl_semi_sync_%s_wait_point = AFTER_SYNC",
+		    b->len > 0 ? "," : "SET",
+		    in->semi_sync_source_new ? "source" : "master");
+}
+
 const char *
 sql_semi_sync_count(const struct instance *in)
 {

@@ -110,6 +110,8 @@ const char *sql_semi_sync(const struct instance *in, bool source);
 const char *sql_semi_sync_count(const struct instance *in); /* of acks */
 const char *sql_semi_sync_timeout(const struct instance *in);
 const char *sql_semi_sync_waits_alone(const struct instance *in);
+/* Appends ", GLOBAL ... = AFTER_SYNC", or a SET if b is empty; only for AFTER_COMMIT. */
+void sql_add_lossless_wait_point(struct buf *b, const struct instance *in);
 const char *sql_skip_counter(const struct instance *in);
 const char *sql_net_timeout(const struct instance *in);
 /*

@@ -190,6 +190,7 @@ durability(struct buf *b, const struct sql_ask *a)
 		return;
 	buf_printf(b, "SET GLOBAL %s = %" PRIu64, sql_semi_sync_timeout(in),
 	    DURABILITY_TIMEOUT_MS);
+	sql_add_lossless_wait_point(b, in);
 	if (!in->semi_sync_waits_alone)
 		buf_printf(b, ", GLOBAL %s = 1", sql_semi_sync_waits_alone(in));
 	if (!sql_is_mariadb(in))

@@ -60,6 +60,8 @@ restore_durability(struct lane *l, struct durability wanted)
 	if (wanted.waits_alone && !in->semi_sync_waits_alone &&
 	    l->run->world->policy->durability.mode != DURABILITY_OFF)
 		add_setting(&b, sql_semi_sync_waits_alone(in), 1);
+	if (l->run->world->policy->durability.mode != DURABILITY_OFF)
+		sql_add_lossless_wait_point(&b, in);
 	if (!sql_is_mariadb(in) && in->semi_sync_wait_count > 0 &&
 	    in->semi_sync_wait_count < wanted.acks)
 		add_setting(&b, sql_semi_sync_count(in), wanted.acks);
