@@ -17,6 +17,7 @@
 #include "analysis/stall.h"
 #include "config/conf.h"
 #include "control/control_recovery.h"
+#include "plan/rules/durability.h"
 #include "recovery/overrides.h"
 
 /* A server that a new process has not reached by then may be gone for good. */
@@ -128,13 +129,24 @@ rules_of(const struct failure *f)
 	};
 }
 
+int
+failure_crash_delay_ms(const struct config *c, const struct instance *primary)
+{
+	bool is_lossless = primary != NULL && durability_enforced(primary) > 0;
+
+	if (is_lossless && c->failover_crash_delay_milliseconds == ASYNC_CRASH_DELAY_MS)
+		return 0;
+	return c->failover_crash_delay_milliseconds;
+}
+
 struct outage_delay
 failure_delay(const struct failure *f)
 {
 	const struct config *c = f->config->config;
 
 	return outage_delay(f->m != NULL ? &f->m->health : NULL,
-	    c->failover_delay_milliseconds, c->failover_crash_delay_milliseconds);
+	    c->failover_delay_milliseconds,
+	    failure_crash_delay_ms(c, f->m != NULL ? f->m->in : NULL));
 }
 
 /* A stalled primary has a limit of its own, and an intermediate source has none. */

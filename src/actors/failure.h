@@ -60,6 +60,8 @@ const char *failure_overrides(struct failure *f, struct ctx *ctx, struct plan *p
 
 /* The failover delay for the way in which it has failed. */
 struct outage_delay failure_delay(const struct failure *f);
+/* The FailoverCrashDelayMilliseconds that applies to the primary, which may be NULL. */
+int failure_crash_delay_ms(const struct config *c, const struct instance *primary);
 /* The time until that delay allows its failover; zero: it does. */
 dur_t failure_delay_left(const struct failure *f, wall_t now);
 

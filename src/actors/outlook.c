@@ -246,11 +246,12 @@ open_topology(struct outlook *o, struct ctx *ctx,
 		.alias = alias,
 		.account = arena_printf(
 		    &o->f.arena, "'%s'@'%%'", config->mysql_topology_user),
-		.noticed = DUR_US(
-		    NOTICED.us + outage_delay(NULL,
-				     config->failover_delay_milliseconds,
-				     config->failover_crash_delay_milliseconds)
-				     .length.us),
+		.noticed =
+		    DUR_US(NOTICED.us + outage_delay(NULL,
+					    config->failover_delay_milliseconds,
+					    failure_crash_delay_ms(config,
+						head != NULL ? head->in : NULL))
+					    .length.us),
 		.patience = time_to_notice_hang(config, w->control),
 		.judge = judge,
 		.judge_arg = o });

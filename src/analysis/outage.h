@@ -11,6 +11,13 @@
 
 #include "topology/cluster.h"
 
+/*
+ * The FailoverCrashDelayMilliseconds that setup writes for an asynchronous
+ * cluster, as it did in 4.4. This value does not apply under lossless
+ * semi-sync.
+ */
+enum { ASYNC_CRASH_DELAY_MS = 20000 };
+
 struct outage_delay {
 	dur_t length;
 	const char *key; /* of the configuration */

@@ -14,6 +14,7 @@
 
 #include "actors/cluster_config.h"
 #include "actors/discovery/pacer.h"
+#include "actors/failure.h"
 #include "actors/state/control.h"
 #include "analysis/outage.h"
 #include "control/record.h"
@@ -155,7 +156,7 @@ read_policy(struct inst *in, struct ctx *ctx)
 	silence = DUR_MS(c->config->failover_delay_milliseconds);
 	current =
 	    outage_delay(&in->health, c->config->failover_delay_milliseconds,
-		c->config->failover_crash_delay_milliseconds)
+		failure_crash_delay_ms(c->config, raw))
 		.length;
 	shared_unref(c);
 	if (silence.us == 0 && current.us == 0)
