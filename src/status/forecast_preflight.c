@@ -802,6 +802,7 @@ forecast_preflight(struct forecast *f, const struct forecast_case *c)
 		review_server(&v, m);
 		review_fence(&v, m);
 		review_startup(&v, m);
+		review_password_expiry(&v, m);
 		if (!is_candidate(&v, m))
 			continue;
 		review_name(&v, m);

@@ -56,5 +56,7 @@ void review_removed_replicas(struct review *v);
 void review_fence(struct review *v, const struct member *m);
 /* Whether m would start writable. */
 void review_startup(struct review *v, const struct member *m);
+/* Whether an account that orchestrator or a replica uses expires soon on m. */
+void review_password_expiry(struct review *v, const struct member *m);
 
 #endif

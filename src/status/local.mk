@@ -10,6 +10,7 @@ src_recovery_librecovery_a_SOURCES += \
 	%D%/forecast_appliers.c \
 	%D%/forecast_concern.c \
 	%D%/forecast_events.c \
+	%D%/forecast_expiry.c \
 	%D%/forecast_fence.c \
 	%D%/forecast_startup.c \
 	%D%/forecast_removed.c \

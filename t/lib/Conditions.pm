@@ -214,6 +214,7 @@ my %ELSEWHERE = (
 	'proxy-untrusted' => 't/group/untrusted.t',
 	'node-forwarding' => 't/group/forwarding.t',
 	(map { $_ => 't/real/nodes.t' } qw(node-unreachable node-login node-network node-settings certificate-expiry clock-skew)),
+	(map { $_ => 't/real/password_expiry.t' } qw(password-expiry password-expiry-unknown)),
 	'server-certificate-expiry' => 't/real/certificates.t',
 	'password-exposed' => 't/real/passwords.t',
 	'slow-failover' => 't/fleet/published.t',

@@ -259,6 +259,7 @@ check_server(struct check *c, struct checked_server *s)
 	check_transport(c, s, my);
 	check_startup(c, s, my);
 	check_writers(c, s, my);
+	check_password_expiry(c, s, my);
 	my = check_tls(c, s, my, check_reads_password(c, s));
 	if (my != NULL && s->is_candidate && c->replication)
 		check_read_accounts(c, s, my);

@@ -7,6 +7,7 @@
  *	checker_server.c	the topology account, name, disk and filters
  *	checker_replication.c	replication accounts
  *	checker_evidence.c	what test logins cannot show about a channel
+ *	checker_expiry.c	when the passwords of accounts expire
  *	checker_share.c		results that other nodes need
  *	checker_writers.c	accounts and events that ignore read_only
  */
@@ -106,6 +107,8 @@ check_writers(struct check *c, struct checked_server *s, struct st_mysql *my);
 /* Stores from which host, and with which privileges, the replicas log in. */
 void check_replica_logins(
     struct check *c, struct checked_server *primary, struct st_mysql *my);
+void check_password_expiry(
+    struct check *c, struct checked_server *s, struct st_mysql *my);
 /* Remembers that a replica has filters. It needs no connection. */
 void check_filter_history(struct check *c, struct checked_server *s);
 void check_filter_settings(

@@ -3,6 +3,7 @@ src_actors_libactors_a_SOURCES += \
 	%D%/checker.c \
 	%D%/checker.h \
 	%D%/checker_evidence.c \
+	%D%/checker_expiry.c \
 	%D%/checker_replication.c \
 	%D%/checker_server.c \
 	%D%/checker_share.c \

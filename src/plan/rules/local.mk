@@ -27,6 +27,8 @@ src_plan_libplan_a_SOURCES += \
 	%D%/outside_successor.h \
 	%D%/own_transactions.c \
 	%D%/own_transactions.h \
+	%D%/password_expiry.c \
+	%D%/password_expiry.h \
 	%D%/preflight.c \
 	%D%/preflight.h \
 	%D%/privileged.c \

@@ -9,6 +9,7 @@
 
 #include "plan/plan.h"
 #include "plan/rules/binlog_start.h"
+#include "plan/rules/password_expiry.h"
 #include "plan/rules/privileged.h"
 #include "plan/rules/startup.h"
 
@@ -88,6 +89,11 @@ struct preflight {
 	enum password_exposure exposure;
 	wall_t tls_checked;
 	char tls_error[PREFLIGHT_TLS_ERROR_MAX];
+
+	/* Of the topology, replication and donor accounts; the earliest first.
+	 */
+	struct password_expiry password_expiry[PASSWORD_EXPIRIES_MAX];
+	bool password_expiry_hidden; /* MySQL: that grant is missing */
 
 	/* MariaDB: the entries of writer[], and those that did not fit. */
 	unsigned writers, unlisted_writers;
