@@ -10,6 +10,7 @@
 
 enum { ONLY_ROW = 1 };
 
+#define SETTING_ACCEPTS_LOSS "evacuation_accepts_loss"
 #define DOWNTIME_OWNER "orchestrator-evacuation"
 /* Limited, because a restored backup has the downtime without its evacuation.
  */
@@ -27,6 +28,17 @@ const struct control_evacuation *
 evacuation_latest(const struct control *c)
 {
 	return ROW_FIND(c, evacuation, .id = ONLY_ROW);
+}
+
+bool
+evacuation_accepts_loss(const struct control *c)
+{
+	const struct control_evacuation *e = evacuation_latest(c);
+	const struct control_setting *consent =
+	    ROW_FIND(c, setting, .name = SETTING_ACCEPTS_LOSS);
+
+	return e != NULL && consent != NULL &&
+	       consent->changed.us == e->requested.us;
 }
 
 const struct control_evacuated *
@@ -104,6 +116,14 @@ add_servers(struct change *ch, struct keys servers, bool requested)
 		code = change_put(ch, CONTROL_evacuated, &row);
 	}
 	return code;
+}
+
+enum err_code
+control_do_accept_evacuation_loss(
+    struct change *ch, const struct command_accept_evacuation_loss *c)
+{
+	return CHANGE_PUT(ch, setting, .name = SETTING_ACCEPTS_LOSS,
+	    .value = "1", .changed = c->at);
 }
 
 enum err_code

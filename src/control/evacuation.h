@@ -29,6 +29,8 @@ struct change;
 const char *evacuation_scope_name(uint64_t scope);
 /* The latest evacuation, which may have ended; or NULL. */
 const struct control_evacuation *evacuation_latest(const struct control *c);
+/* Whether its latest request had --accept-loss. */
+bool evacuation_accepts_loss(const struct control *c);
 /* The row of a server that the running evacuation has selected; or NULL. */
 const struct control_evacuated *
 evacuated_server(const struct control *c, struct key key);

@@ -478,3 +478,22 @@ control_do_note_lossless(
 	CHANGE_TAKE(ch, lossless, .key = c->key);
 	return ERR_NONE;
 }
+
+static bool
+has_switchover(const struct control_job *job)
+{
+	return job->kind == JOB_ROLLING_RESTART || job->kind == JOB_SWITCHOVER;
+}
+
+bool
+job_accepts_loss(const struct control_job *job)
+{
+	return has_switchover(job) && job->unacknowledged;
+}
+
+void
+job_set_accepts_loss(struct control_job *job, bool accepts)
+{
+	if (has_switchover(job))
+		job->unacknowledged = accepts;
+}

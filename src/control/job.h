@@ -50,6 +50,13 @@ const char *job_kind_name(uint64_t kind);
 const char *job_state_name(uint64_t state);
 /* Whether the job replaces the data of its server. */
 bool job_is_rebuild(const struct control_job *job);
+/*
+ * Whether a rolling restart or scheduled switchover has --accept-loss. Released
+ * rows cannot grow, so it is kept in a column that only rebuilds use otherwise.
+ */
+bool job_accepts_loss(const struct control_job *job);
+/* Has no effect on other kinds of jobs. */
+void job_set_accepts_loss(struct control_job *job, bool accepts);
 
 const struct control_job *job_by_id(const struct control *c, uint64_t id);
 /* The job of a cluster in the state JOB_SCHEDULED or JOB_RUNNING, or NULL. */

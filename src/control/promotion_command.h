@@ -38,6 +38,9 @@ enum waiver {
 	WAIVE_MIXED_ENGINES = 1 << 11,
 	/* The record of the cluster has two writable primaries. */
 	WAIVE_CONFLICT = 1 << 12,
+	/* Clients that ignore read_only may go on writing to the former
+	 * primary: --accept-loss of a switchover. */
+	WAIVE_PRIVILEGED_CLIENTS = 1 << 13,
 
 	/* What --force adds to a switchover. */
 	WAIVERS_OF_FORCE = WAIVE_CONTROLS | WAIVE_DIVERGENCE |

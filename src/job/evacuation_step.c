@@ -127,6 +127,8 @@ try_switchover(const struct decision *d, const struct world *w,
 	return try_plan(d, w,
 	    promotion_request(
 		(struct promotion_order){ .command = PROMOTION_SWITCHOVER,
+		    .flags = switchover_flags(
+			false, evacuation_accepts_loss(w->control)),
 		    .replaced = d->primary->in->key,
 		    .candidate = target }),
 	    err);

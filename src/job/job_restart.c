@@ -47,9 +47,12 @@ static struct key
 plan_switchover(const struct turn *t, struct key target, bool start_old,
     bool force, struct err *err)
 {
+	/* A stored job leaves privileged clients to the switchover itself,
+	 * which begins with new readiness checks. */
+	bool accepts_loss = t->job->id != 0 || job_accepts_loss(t->job);
 	struct plan_request q = promotion_request(
 	    (struct promotion_order){ .command = switchover_command(start_old),
-		.flags = force ? WAIVERS_OF_FORCE : 0,
+		.flags = switchover_flags(force, accepts_loss),
 		.replaced = t->record->primary,
 		.candidate = target });
 	struct key chosen = KEY_NONE;

@@ -28,3 +28,10 @@ promotion_request(struct promotion_order order)
 		.password = "",
 	};
 }
+
+unsigned
+switchover_flags(bool force, bool accept_loss)
+{
+	return (force ? WAIVERS_OF_FORCE : 0) |
+	       (accept_loss ? WAIVE_PRIVILEGED_CLIENTS : 0);
+}

@@ -20,5 +20,7 @@ struct promotion_order {
 };
 
 struct plan_request promotion_request(struct promotion_order order);
+/* The waivers that --force and --accept-loss ask for in a switchover. */
+unsigned switchover_flags(bool force, bool accept_loss);
 
 #endif

@@ -48,8 +48,11 @@ review_fence(struct review *v, const struct member *m)
 	if (client != NULL && m == v->c->primary)
 		ADD(v, PRIVILEGED_CLIENT, m, "",
 		    "has clients of the account %s, which can write despite read_only. "
-		    "If they reconnect after a switchover or failover, their writes are lost",
-		    client->name)
+		    "If they reconnect after a switchover or failover, their writes are lost%s",
+		    client->name,
+		    client->is_network_client
+			? ". A switchover needs --accept-loss"
+			: "")
 		    ->fix = client->fix[0] != '\0'
 				? arena_strdup(&v->f->arena, client->fix)
 				: NULL;

@@ -60,7 +60,7 @@ sub privileged_clients {
 	$s->sql('a', 'GRANT ALL ON *.* TO owner IDENTIFIED BY "x"; SET PASSWORD FOR owner = ""');
 	my @writers = map { start_privileged_writer($s, $_ * 1_000_000, $file) } 1 .. 4;
 	status_shows($s, qr/privileged-client: .*account owner/);
-	is($s->api($SWITCHOVER)->{Details}{Outcome}, 'success', 'the switchover succeeds');
+	is($s->api("$SWITCHOVER?accept-loss=true")->{Details}{Outcome}, 'success', 'the switchover succeeds');
 	kill 'KILL', @writers;
 	waitpid $_, 0 for @writers;
 	my %present = map { $_->[0] => 1 } $s->sql('b', 'SELECT id FROM shop.orders');

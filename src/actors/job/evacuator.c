@@ -18,6 +18,7 @@
 #include "actors/job/jobs_state.h"
 #include "actors/world_board.h"
 #include "base/mem.h"
+#include "plan/promotion_request.h"
 
 #define TICK_BUSY DUR_MS(50)
 #define TICK_IDLE DUR_S(1)
@@ -187,6 +188,8 @@ perform(struct evacuator *self, struct ctx *ctx,
 				   ->in->cluster_name,
 		    .host = "", .target_host = step->successor.host,
 		    .target_port = step->successor.port, .hooks = true,
+		    .flags = switchover_flags(
+			false, evacuation_accepts_loss(in->world->control)),
 		    .user = self->e->user, .client = "evacuation");
 	assert(step->action == STEP_STORE);
 	command_pack(&command, note_evacuated, .at = act_wall(ctx),

@@ -12,6 +12,7 @@
 #include "actors/failure.h"
 #include "actors/job/jobs_state.h"
 #include "actors/operation/moves.h"
+#include "plan/promotion_request.h"
 #include "recovery/hook.h"
 
 uint32_t
@@ -111,6 +112,7 @@ take_over(
 	    JOBS_ACTION_LIMIT, .command = d->what,
 	    .cluster = primary->in->cluster_name, .host = "",
 	    .target_host = d->target.host, .target_port = d->target.port,
+	    .flags = switchover_flags(false, job_accepts_loss(&d->job)),
 	    .hooks = true, .user = d->job.user,
 	    .client = arena_printf(in->arena, "job %" PRIu64, d->job.id));
 }

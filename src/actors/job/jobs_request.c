@@ -127,6 +127,7 @@ make_draft(struct run *run, struct ctx *ctx, const struct msg_job_request *q)
 		run->draft.named = q->other[0] != '\0';
 		run->draft.user = arena_printf(&run->arena, "%.255s", q->user);
 		run->draft.force = q->force;
+		job_set_accepts_loss(&run->draft, q->accept_loss);
 		run->draft.by_hook = q->by_hook;
 		run->draft.bandwidth =
 		    q->bandwidth >= 0 ? (uint64_t)q->bandwidth

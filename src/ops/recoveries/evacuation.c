@@ -77,23 +77,27 @@ on_ordered(struct op_call *c, const struct msg *m)
 	reply_end(c);
 }
 
-/* Takes the command over. A dry run applies it to a copy of the control state.
- */
-static void
-order_or_preview(struct op_call *c, struct buf *command)
+static struct bin
+bytes_of(const struct buf *command)
 {
+	return (struct bin){ (const uint8_t *)command->data, command->len };
+}
+
+/* A dry run applies the commands to a copy of the control state. */
+static void
+preview(struct op_call *c, const struct buf *consent, const struct buf *command)
+{
+	struct control *consented = NULL, *copy = NULL;
 	struct evacuation_report plan;
-	struct control *copy = NULL;
 	struct err err = ERR_INIT;
 
-	if (!op_dry_run(c)) {
-		order_send(c, command, on_ordered);
-		return;
-	}
-	control_apply(view_control(c),
-	    (struct bin){ (const uint8_t *)command->data, command->len }, &copy,
-	    NULL, &err);
-	buf_fini(command);
+	if (consent->len > 0)
+		control_apply(
+		    view_control(c), bytes_of(consent), &consented, NULL, &err);
+	if (err.code == ERR_NONE)
+		control_apply(consented != NULL ? consented : view_control(c),
+		    bytes_of(command), &copy, NULL, &err);
+	control_unref(consented);
 	if (err.code != ERR_NONE) {
 		reply_error(c, "%s", err.text);
 		return;
@@ -105,6 +109,42 @@ order_or_preview(struct op_call *c, struct buf *command)
 		evacuation_json(&plan, reply_ok(c, "Plan: %s", c->op->name));
 	control_unref(copy);
 	reply_end(c);
+}
+
+static void
+on_consent_stored(struct op_call *c, const struct msg *m)
+{
+	const struct bin *command = c->memo;
+
+	if (!order_failed(c, m, NULL))
+		op_ask(c, op_app(c)->control, control_run, OP_LIMIT, on_ordered,
+		    .command = *command);
+}
+
+/* Takes over the command, whose time is "at". Its consent is stored first. */
+static void
+order_or_preview(struct op_call *c, struct buf *command, wall_t at)
+{
+	struct buf consent = { 0 };
+
+	if (op_arg_is_true(c, "accept-loss"))
+		command_pack(&consent, accept_evacuation_loss, .at = at);
+	if (op_dry_run(c)) {
+		preview(c, &consent, command);
+	} else if (consent.len == 0) {
+		order_send(c, command, on_ordered);
+	} else if (order_has_level(c, FEATURE_5_0)) {
+		struct bin *copy = arena_alloc(&c->arena, sizeof *copy);
+
+		*copy =
+		    (struct bin){ memcpy(arena_alloc(&c->arena, command->len),
+				      command->data, command->len),
+			    command->len };
+		c->memo = copy;
+		order_send(c, &consent, on_consent_stored);
+	}
+	buf_fini(&consent);
+	buf_fini(command);
 }
 
 /* A repeated request keeps its limit. 0: the argument is invalid. */
@@ -131,6 +171,7 @@ op_run_evacuate(struct op_call *c)
 	const char *kind = op_arg(c, "scope"), *name = op_arg(c, "name");
 	struct evacuation_selection found;
 	struct buf command = { 0 };
+	wall_t now = view_now(c);
 	uint64_t scope = 0;
 
 	if (!is_available(c))
@@ -162,11 +203,11 @@ op_run_evacuate(struct op_call *c)
 		    "Every known server matches %s %.255s, so none could take over. Select fewer servers",
 		    kind, name);
 	} else {
-		command_pack(&command, begin_evacuation, .at = view_now(c),
+		command_pack(&command, begin_evacuation, .at = now,
 		    .scope = scope, .name = name,
 		    .concurrency = concurrency_arg(c), .servers = found.servers,
 		    .user = c->user);
-		order_or_preview(c, &command);
+		order_or_preview(c, &command, now);
 	}
 }
 
@@ -174,13 +215,14 @@ void
 op_run_end_evacuation(struct op_call *c)
 {
 	struct buf command = { 0 };
+	wall_t now = view_now(c);
 
 	if (!is_available(c))
 		return;
-	command_pack(&command, end_evacuation, .at = view_now(c),
+	command_pack(&command, end_evacuation, .at = now,
 	    .return_primaries = op_arg_is_true(c, "return-primaries"),
 	    .force = op_arg_is_true(c, "force"), .user = c->user);
-	order_or_preview(c, &command);
+	order_or_preview(c, &command, now);
 }
 
 void

@@ -22,6 +22,7 @@
 #include "ops/framework/record_view.h"
 
 #define REQUEST_LIMIT DUR_S(120)
+#define CHECKS_LIMIT DUR_S(3)
 #define DEFAULT_WINDOW DUR_S(600)
 
 enum { BANDWIDTH_MAX = 1 << 20, DOWNLOAD_PIECE = 256 << 10 };
@@ -203,11 +204,38 @@ request(struct op_call *c, struct msg_job_request *q)
 	}
 	q->other = other;
 	q->force = is_forced(c);
+	q->accept_loss = op_arg_is_true(c, "accept-loss");
 	q->dry_run = dry_run_of(c);
 	q->user = c->user;
 	msg_pack_job_request(act_body(op_ctx(c)), q);
 	op_wait_for(
 	    c, op_app(c)->jobs, MSG_job_request, REQUEST_LIMIT, on_requested);
+}
+
+static void
+on_checked(struct op_call *c, const struct msg *m)
+{
+	(void)m;
+	view_drop(c);
+	request(c, c->memo);
+}
+
+/* Like a switchover, a job that has one begins with new readiness checks. */
+static void
+request_after_checks(struct op_call *c, const struct control_cluster_record *r,
+    struct msg_job_request q)
+{
+	struct msg_job_request *copy = arena_alloc(&c->arena, sizeof *copy);
+	struct found primary;
+
+	*copy = q;
+	c->memo = copy;
+	if (addr_is_none(op_app(c)->preflight) ||
+	    !view_find(c, r->primary, &primary))
+		request(c, copy);
+	else
+		op_ask(c, op_app(c)->preflight, preflight_run, CHECKS_LIMIT,
+		    on_checked, .cluster = primary.snap->name);
 }
 
 /* That of ?cluster, else of the donor, else of the server. NULL: answered. */
@@ -402,10 +430,10 @@ op_run_rolling_restart(struct op_call *c)
 	const struct control_cluster_record *r = view_record_arg(c);
 
 	if (r != NULL)
-		request(
-		    c, &(struct msg_job_request){ .kind = JOB_ROLLING_RESTART,
-			   .cluster = r->id,
-			   .host = "" });
+		request_after_checks(c, r,
+		    (struct msg_job_request){ .kind = JOB_ROLLING_RESTART,
+			.cluster = r->id,
+			.host = "" });
 }
 
 void
@@ -441,11 +469,12 @@ op_run_schedule_switchover(struct op_call *c)
 	else if (window.us <= 0)
 		reply_error(c, "Invalid duration: the window cannot be empty");
 	else
-		request(c, &(struct msg_job_request){ .kind = JOB_SWITCHOVER,
-			       .cluster = r->id,
-			       .host = "",
-			       .not_before_us = start.us,
-			       .not_after_us = wall_add(start, window).us });
+		request_after_checks(c, r,
+		    (struct msg_job_request){ .kind = JOB_SWITCHOVER,
+			.cluster = r->id,
+			.host = "",
+			.not_before_us = start.us,
+			.not_after_us = wall_add(start, window).us });
 }
 
 /* ---- changes of a job ---- */

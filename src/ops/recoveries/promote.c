@@ -38,7 +38,8 @@ static unsigned
 flags_of(const struct op_call *c, enum method method)
 {
 	if (method == METHOD_SWITCHOVER)
-		return op_arg_is_true(c, "force") ? WAIVERS_OF_FORCE : 0;
+		return switchover_flags(op_arg_is_true(c, "force"),
+		    op_arg_is_true(c, "accept-loss"));
 	return (op_arg_is_true(c, "accept-loss") ? WAIVE_LOSS : 0) |
 	       (op_arg_is_true(c, "accept-unfenced") ? WAIVE_UNFENCED : 0) |
 	       (op_arg_is_true(c, "no-fetch") ? WAIVE_FETCH : 0);

@@ -358,7 +358,8 @@ recover_new(struct op_call *c)
 
 	*v = (struct recover){ .cluster = "", .order = {
 		.command = promotion_named(c->op->name),
-		.flags = op_arg_is_true(c, "force") ? WAIVERS_OF_FORCE : 0,
+		.flags = switchover_flags(op_arg_is_true(c, "force"),
+		    op_arg_is_true(c, "accept-loss")),
 		.replaced = KEY_NONE, .candidate = KEY_NONE } };
 	assert(v->order.command != PROMOTION_AUTOMATIC);
 	c->memo = v;

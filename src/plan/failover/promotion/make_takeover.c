@@ -542,6 +542,10 @@ begin(struct takeover *k, const struct making_list *list)
 		return code;
 	list_others(k, list);
 	code = check(k);
+	/* What is written to a co-primary despite read_only is still replicated. */
+	if (code == ERR_NONE && k->twin == NULL &&
+	    !waives(m->r, WAIVE_PRIVILEGED_CLIENTS))
+		code = privileged_check_clients(m->w, k->old, m->err);
 	if (code != ERR_NONE)
 		return code;
 	if (k->moves_imports)
