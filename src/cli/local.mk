@@ -22,7 +22,7 @@ orchestrator_SOURCES = \
 	%D%/remote.c %D%/remote.h \
 	%D%/serve.c %D%/serve.h \
 	%D%/setup.c %D%/setup.h %D%/setup_advice.c %D%/setup_config.c %D%/setup_data_centers.c \
-	%D%/setup_effects.c \
+	%D%/setup_accounts.c %D%/setup_effects.c %D%/setup_semi_sync.c \
 	%D%/setup_files.c %D%/setup_group.c %D%/setup_inspect.c %D%/setup_policy.c \
 	%D%/setup_tls.c %D%/setup_tls.h \
 	%D%/snapshot.c %D%/snapshot.h %D%/snapshot_read.c \

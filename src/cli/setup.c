@@ -37,7 +37,8 @@ setup_flag_given(const struct flags *f, const char *except)
 		"account-host", "apply", "auto-rebuild", "hooks",
 		"scheduled-events", "read-only-replicas", "observe", "webhook",
 		"webhook-format", "data-center-pattern", "nodes", "dir",
-		"certificates", "install" };
+		"certificates", "install", "semi-sync", "accept-async-loss",
+		"read-only-role", "never-expire" };
 
 	for (size_t i = 0; i < MEM_COUNT(own); i++)
 		if (flags_given(f, own[i]) &&
@@ -128,13 +129,9 @@ read_login(struct setup *s, const struct flags *f, struct err *err)
 	return ERR_NONE;
 }
 
-/*
- * The answer comes from the flag, or else from the terminal. The question is
- * omitted if it is NULL, or if the file has the key.
- */
-static enum setup_answer
-ask(struct setup *s, const char *flag, enum config_key key,
-    const char *question)
+enum setup_answer
+setup_ask(struct setup *s, const char *flag, const char *question,
+    enum setup_answer usual)
 {
 	char answer[ANSWER_MAX];
 	bool answered;
@@ -142,19 +139,31 @@ ask(struct setup *s, const char *flag, enum config_key key,
 	if (flags_given(s->flags, flag))
 		return flags_text(s->flags, flag)[0] != '\0' ? ANSWER_YES
 							     : ANSWER_NO;
-	if (question == NULL || s->file[0] == '\0' ||
-	    setup_cluster_value(s, key) != NULL || !isatty(STDIN_FILENO) ||
-	    !isatty(STDERR_FILENO))
+	if (question == NULL || !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
 		return ANSWER_NONE;
-	fprintf(stderr, "%s [y/N] ", question);
+	fprintf(stderr, "%s %s ", question,
+	    usual == ANSWER_YES ? "[Y/n]" : "[y/N]");
 	answered = fgets(answer, sizeof answer, stdin) != NULL;
 	fputc('\n', stderr);
 	if (!answered)
 		return ANSWER_NONE;
+	if (strcmp(answer, "\n") == 0)
+		return usual;
 	return strcasecmp(answer, "y\n") == 0 ||
 		       strcasecmp(answer, "yes\n") == 0
 		   ? ANSWER_YES
 		   : ANSWER_NO;
+}
+
+/* The question is omitted unless the answer goes to a file without that key. */
+static enum setup_answer
+ask(struct setup *s, const char *flag, enum config_key key,
+    const char *question)
+{
+	bool is_open =
+	    s->file[0] != '\0' && setup_cluster_value(s, key) == NULL;
+
+	return setup_ask(s, flag, is_open ? question : NULL, ANSWER_NO);
 }
 
 /* These keys let the daemon change data, so they are never on by default. */
@@ -344,22 +353,13 @@ static enum err_code
 apply_sql(struct setup *s, const char *sql, struct err *err)
 {
 	struct text_table result;
-	unsigned line = 1;
 
 	if (setup_query(s, s->primary,
 		"SET SESSION sql_log_bin = 1, autocommit = 1", &result,
 		err) != ERR_NONE)
 		return err->code;
-	for (size_t n = 0; *sql != '\0'; sql += n + 1, line++) {
-		n = strcspn(sql, "\n");
-		if (setup_query(s, s->primary,
-			arena_printf(&s->arena, "%.*s", (int)n - 1, sql),
-			&result, err) != ERR_NONE)
-			return err_wrap(err,
-			    "statement %u failed, after the earlier ones were run",
-			    line);
-	}
-	return ERR_NONE;
+	setup_use_read_only_role(s);
+	return setup_execute(s, s->primary, sql, err);
 }
 
 /*
@@ -445,8 +445,10 @@ static void
 report_start(struct setup *s, bool observes, struct buf *out)
 {
 	bool is_member = json_is_true(setup_find(s->keys, CFG_raft_enabled));
-	const char *effect =
-	    observes ? "It only observes" : "It then fails over automatically";
+	const char *effect = observes ? "It only observes"
+			     : s->withholds_failover
+				 ? "It does not fail over automatically"
+				 : "It then fails over automatically";
 
 	buf_chr(out, '\n');
 	if (s->group != NULL) {
@@ -478,7 +480,6 @@ static void
 report_next_steps(struct setup *s, struct buf *out)
 {
 	bool observes = json_is_true(setup_find(s->keys, CFG_observe_only));
-	const struct setup_server *p = s->primary;
 
 	if (observes)
 		buf_str(out,
@@ -488,18 +489,11 @@ report_next_steps(struct setup *s, struct buf *out)
 		    "with "
 		    "-observe=false, and restart the daemon\n");
 	report_start(s, observes, out);
-	if (!observes && p != NULL && s->servers > 2 &&
-	    !setup_manages_semi_sync(s) &&
-	    !setup_has_value(p, "rpl_semi_sync_source_enabled", "ON") &&
-	    !setup_has_value(p, "rpl_semi_sync_master_enabled", "ON"))
-		text_line(out,
-		    "orchestrator-client enable-semi-sync-master %s    # once my.cnf is in effect",
-		    setup_name(s, p->key));
 	buf_str(out, "orchestrator-client status\n");
 	if (s->servers < 3)
 		text_line(&s->warnings,
 		    "Fewer than three servers were found. "
-		    "With semi-sync, commits wait while the primary has no replica. "
+		    "While the primary has no semi-sync replica, commits wait or are unprotected. "
 		    "If a replica is missing above, "
 		    "check its server_id and SHOW REPLICA STATUS, and run setup again");
 	if (s->needs_tls && !setup_has_key(s, CFG_mysql_topology_ssl_ca_file))
@@ -523,6 +517,7 @@ report(struct setup *s, const struct flags *f, const struct buf *sql,
 	    s->primary != NULL ? setup_name(s, s->primary->key)
 			       : "the primary");
 	buf_str(&out, buf_text(sql));
+	setup_report_semi_sync(s, &out);
 	report_options(s, &out);
 	buf_chr(&out, '\n');
 	if (f->file[0] != '\0')
@@ -658,7 +653,13 @@ prepare_topology(struct setup *s, const struct flags *f, struct err *err)
 
 	if (inspect(s, f, err) != ERR_NONE)
 		return;
+	setup_choose_semi_sync(s);
 	ask_questions(s);
+	setup_offer_no_expiry(s);
+	setup_offer_read_only_role(s);
+	/* First, because the file enables a failover that relies on it. */
+	if (f->apply && setup_apply_semi_sync(s, err) != ERR_NONE)
+		return;
 	configuration = setup_configuration(s);
 	setup_account_sql(s, &sql);
 	if (s->group != NULL)
@@ -685,12 +686,20 @@ setup_help(void)
 "  -user NAME           administrator on all servers; default: root\n"
 "  -defaults-file FILE  option file with user and password; otherwise\n"
 "                       the password is $MYSQL_PWD, or is asked for\n"
-"  -apply               run the SQL on the primary\n"
+"  -apply               run the SQL for the accounts and for semi-sync\n"
 "  -account-host HOST   host of new accounts, such as 10.0.%; default: %\n"
 "  -file FILE           write the configuration to FILE; an existing FILE\n"
 "                       keeps its settings, and is copied to FILE.old\n"
 "  -force               replace a FILE that is not a valid configuration,\n"
 "                       or the private key of a node; a copy is kept\n"
+"  -semi-sync           each commit waits for a replica; the default for a new\n"
+"                       cluster. -semi-sync=false declines without a question\n"
+"  -accept-async-loss   fail over automatically without semi-sync, although\n"
+"                       that loses commits which no replica has received\n"
+"  -read-only-role      MariaDB: move READ_ONLY ADMIN from remote accounts to\n"
+"                       a role; -read-only-role=false declines\n"
+"  -never-expire        exempt the accounts from password expiry;\n"
+"                       -never-expire=false declines without a question\n"
 "  -auto-rebuild        rebuild diverged former primaries automatically;\n"
 "                       -auto-rebuild=false declines without a question\n"
 "  -hooks               use the shipped hooks for rebuilds and restarts;\n"
@@ -742,6 +751,7 @@ setup_run(const struct flags *f)
 		fprintf(stderr, "orchestrator setup: %s\n", err.text);
 	setup_disconnect(&s);
 	setup_free_configuration(&s);
+	buf_fini(&s.account_changes);
 	buf_fini(&s.read_only_harm);
 	buf_fini(&s.warnings);
 	arena_fini(&s.arena);

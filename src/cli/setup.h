@@ -45,7 +45,7 @@ struct setup_account {
 	struct text_table hosts; /* with which it exists on the primary */
 };
 
-/* The user's decision about a key that is off by default. */
+/* The user's decision, from a flag or the terminal. */
 enum setup_answer { ANSWER_NONE, ANSWER_NO, ANSWER_YES };
 
 struct setup {
@@ -79,9 +79,13 @@ struct setup {
 	struct config *given; /* only the keys that flags set, compiled */
 	struct setup_group *group; /* NULL without -nodes */
 	enum setup_answer rebuild, hooks, events, read_only_replicas;
-	struct buf read_only_harm; /* what that key would stop, one per line */
-	struct buf choices;	   /* explains each recommended key in a line */
-	struct buf warnings;	   /* one per line */
+	enum setup_answer semi_sync;
+	bool is_lossless; /* commits wait for a replica, once the daemon runs */
+	bool withholds_failover;    /* it would lose commits without consent */
+	struct buf account_changes; /* accepted SQL for the primary, by line */
+	struct buf read_only_harm;  /* what that key would stop, one per line */
+	struct buf choices;  /* explains each recommended key in a line */
+	struct buf warnings; /* one per line */
 };
 
 /* ---- setup.c ---- */
@@ -90,6 +94,12 @@ struct setup {
 const char *setup_random_password(struct setup *s, struct err *err);
 /* Whether the text is UTF-8 without a line break. */
 bool setup_is_one_line(const char *text);
+/*
+ * The answer comes from the flag, or else from the terminal, where an empty
+ * line gives "usual". A question of NULL is not asked.
+ */
+enum setup_answer setup_ask(struct setup *s, const char *flag,
+    const char *question, enum setup_answer usual);
 
 /* ---- setup_inspect.c ---- */
 
@@ -100,6 +110,9 @@ struct st_mysql *setup_connect(struct key key, const char *user,
     const char *password, struct connect_outcome *outcome);
 enum err_code setup_query(struct setup *s, const struct setup_server *server,
     const char *sql, struct text_table *result, struct err *err);
+/* Runs statements that end with a semicolon, one per line, until one fails. */
+enum err_code setup_execute(struct setup *s, const struct setup_server *server,
+    const char *sql, struct err *err);
 /* NULL if the server has no such variable. */
 const char *setup_variable(const struct setup_server *server, const char *name);
 bool setup_has_value(
@@ -116,8 +129,36 @@ void setup_account_sql(struct setup *s, struct buf *out);
 void setup_options(
     struct setup *s, const struct setup_server *server, struct buf *out);
 bool setup_has_report_host(const struct setup_server *server);
-/* Whether the server would use lossless semi-sync, without a timeout. */
-bool setup_is_lossless(struct setup *s, const struct setup_server *server);
+/* A privilege that the oldest version does not know would stop replication. */
+const struct setup_server *setup_oldest(const struct setup *s);
+/* Whether it says source and replica, as MySQL does since 8.0.26. */
+bool setup_has_new_names(const struct setup_server *server);
+/* The account with its i-th host, or with that of a new account. */
+const char *
+setup_account_name(struct setup *s, const struct setup_account *a, size_t i);
+
+/* ---- setup_semi_sync.c ---- */
+
+/* Asks, and sets semi_sync, is_lossless and withholds_failover. */
+void setup_choose_semi_sync(struct setup *s);
+/* Why DurabilityPolicy cannot manage this cluster; NULL if it can. */
+const char *setup_semi_sync_obstacle(const struct setup *s);
+/* The my.cnf lines that neither setup nor the daemon makes up for. */
+void setup_semi_sync_options(
+    struct setup *s, const struct setup_server *server, struct buf *out);
+/* The statements of setup_apply_semi_sync(). */
+void setup_report_semi_sync(struct setup *s, struct buf *out);
+/* Installs the plugins and sets the wait point, on each server. */
+enum err_code setup_apply_semi_sync(struct setup *s, struct err *err);
+
+/* ---- setup_accounts.c: both add to account_changes, or warn ---- */
+
+/* Offers PASSWORD EXPIRE NEVER for the accounts that would expire. */
+void setup_offer_no_expiry(struct setup *s);
+/* MariaDB: offers to move READ_ONLY ADMIN from remote accounts to a role. */
+void setup_offer_read_only_role(struct setup *s);
+/* Activates that role, because only a holder can grant a privilege. */
+void setup_use_read_only_role(struct setup *s);
 
 /* ---- setup_data_centers.c ---- */
 

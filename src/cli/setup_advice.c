@@ -11,6 +11,7 @@
 #include "base/digest.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "plan/rules/password_expiry.h"
 #include "topology/backlog.h"
 
 /* A range of versions of one flavor, as MAJOR * 100 + MINOR. */
@@ -68,8 +69,7 @@ static const struct grant grants[] = {
 	    "RELOAD, BINLOG MONITOR, BINLOG ADMIN ON *.*" },
 	{ { MARIADB, 1005, 0 }, "SELECT ON mysql.global_priv" },
 	{ { MARIADB, 1005, 0 }, "SELECT ON mysql.roles_mapping" },
-	{ { MYSQL, 0, 0 },
-	    "SELECT (User, Host, password_last_changed, password_lifetime) ON mysql.user" },
+	{ { MYSQL, 0, 0 }, PASSWORD_EXPIRY_PRIVILEGE },
 	/* For rebuilds and rolling restarts. */
 	{ { MYSQL, 800, 0 },
 	    "CLONE_ADMIN, BACKUP_ADMIN, REFERENCES, EVENT ON *.*" },
@@ -107,8 +107,8 @@ setup_quote(struct setup *s, const char *text)
 	return result;
 }
 
-static const char *
-account_name(struct setup *s, const struct setup_account *a, size_t i)
+const char *
+setup_account_name(struct setup *s, const struct setup_account *a, size_t i)
 {
 	return arena_printf(&s->arena, "%s@%s", setup_quote(s, a->user),
 	    setup_quote(
@@ -153,7 +153,8 @@ create_user(struct setup *s, const struct setup_account *a, struct buf *out)
 	if (a->hosts.rows == 0)
 		buf_printf(out,
 		    "CREATE USER IF NOT EXISTS %s IDENTIFIED BY %s;\n",
-		    account_name(s, a, 0), password_clause(s, a->password));
+		    setup_account_name(s, a, 0),
+		    password_clause(s, a->password));
 }
 
 static void
@@ -161,7 +162,7 @@ grant_to_topology_account(
     struct setup *s, const struct grant *grant, size_t host, struct buf *out)
 {
 	buf_printf(out, "GRANT %s TO %s;\n", grant->privileges,
-	    account_name(s, &s->topology, host));
+	    setup_account_name(s, &s->topology, host));
 }
 
 /* MySQL 8.4 rejects SET_USER_ID, so all servers must know the privilege. */
@@ -188,18 +189,24 @@ choose_definer_grant(struct setup *s)
 	return NULL;
 }
 
-void
-setup_account_sql(struct setup *s, struct buf *out)
+const struct setup_server *
+setup_oldest(const struct setup *s)
 {
-	/* A privilege that a replica does not know would stop its SQL thread.
-	 */
 	const struct setup_server *oldest = s->server;
-	const struct grant *definer =
-	    s->events_follow_primary ? choose_definer_grant(s) : NULL;
 
 	for (size_t i = 0; i < s->servers; i++)
 		if (version_cmp(s->server[i].version, oldest->version) < 0)
 			oldest = &s->server[i];
+	return oldest;
+}
+
+void
+setup_account_sql(struct setup *s, struct buf *out)
+{
+	const struct setup_server *oldest = setup_oldest(s);
+	const struct grant *definer =
+	    s->events_follow_primary ? choose_definer_grant(s) : NULL;
+
 	create_user(s, &s->topology, out);
 	for (size_t h = 0; h == 0 || h < s->topology.hosts.rows; h++) {
 		for (size_t i = 0; i < MEM_COUNT(grants); i++)
@@ -209,11 +216,12 @@ setup_account_sql(struct setup *s, struct buf *out)
 		if (definer != NULL)
 			grant_to_topology_account(s, definer, h, out);
 	}
-	if (s->replication.user == NULL || s->replication.hosts.rows > 0)
-		return;
-	create_user(s, &s->replication, out);
-	buf_printf(out, "GRANT REPLICATION SLAVE ON *.* TO %s;\n",
-	    account_name(s, &s->replication, 0));
+	if (s->replication.user != NULL && s->replication.hosts.rows == 0) {
+		create_user(s, &s->replication, out);
+		buf_printf(out, "GRANT REPLICATION SLAVE ON *.* TO %s;\n",
+		    setup_account_name(s, &s->replication, 0));
+	}
+	buf_str(out, buf_text(&s->account_changes));
 }
 
 /* ---- my.cnf ---- */
@@ -243,8 +251,8 @@ require_option(const struct setup_server *server, const char *prefix,
 		text_line(out, "%s%s = %s", prefix, name, value);
 }
 
-static bool
-has_new_names(const struct setup_server *server)
+bool
+setup_has_new_names(const struct setup_server *server)
 {
 	return !server->is_mariadb &&
 	       version_at_least(server->version, 8, 0, 26);
@@ -264,7 +272,7 @@ static void
 applier_options(
     struct setup *s, const struct setup_server *server, struct buf *out)
 {
-	const char *prefix = has_new_names(server) ? "replica" : "slave";
+	const char *prefix = setup_has_new_names(server) ? "replica" : "slave";
 	const char *workers = arena_printf(&s->arena, "%s_parallel_%s", prefix,
 	    server->is_mariadb ? "threads" : "workers");
 	const char *actual = setup_variable(server, workers);
@@ -297,66 +305,6 @@ relay_log_sync_option(const struct setup_server *server, struct buf *out)
 		? ", and gains nothing with GTID"
 		: ". Keep it only to fail over after a power loss of the whole site");
 	text_line(out, "sync_relay_log = 10000");
-}
-
-/* A plugin that is installed under its old name excludes the new one. */
-static const char *
-semi_sync_side(struct setup *s, const struct setup_server *server,
-    const char *side, const char *old_side, struct buf *out)
-{
-	const char *names[] = { side, old_side };
-
-	for (size_t i = 0; i < MEM_COUNT(names); i++)
-		if (setup_variable(server,
-			arena_printf(&s->arena, "rpl_semi_sync_%s_enabled",
-			    names[i])) != NULL)
-			return names[i];
-	side = has_new_names(server) ? side : old_side;
-	text_line(out, "plugin_load_add = semisync_%s.so", side);
-	return side;
-}
-
-/* mysqld --initialize loads no plugin, and accepts their options only as
- * loose_. */
-static void
-semi_sync_options(struct setup *s, const struct setup_server *server,
-    bool as_replica, struct buf *out)
-{
-	const char *source = semi_sync_side(s, server, "source", "master", out);
-	const char *replica =
-	    semi_sync_side(s, server, "replica", "slave", out);
-	const char *prefix = server->is_mariadb ? "" : "loose_";
-	const char *timeout =
-	    arena_printf(&s->arena, "rpl_semi_sync_%s_timeout", source);
-	const char *actual = setup_variable(server, timeout);
-	const char *wait_no_replica =
-	    arena_printf(&s->arena, "rpl_semi_sync_%s_wait_no_%s", source,
-		strcmp(source, "source") == 0 ? "replica" : "slave");
-
-	if (as_replica)
-		require_option(server, prefix,
-		    arena_printf(
-			&s->arena, "rpl_semi_sync_%s_enabled", replica),
-		    "ON", out);
-	require_option(server, prefix,
-	    arena_printf(&s->arena, "rpl_semi_sync_%s_wait_point", source),
-	    "AFTER_SYNC", out);
-	if (actual == NULL || strtoull(actual, NULL, 10) < UINT32_MAX)
-		text_line(out, "%s%s = %u", prefix, timeout, UINT32_MAX);
-	if (setup_has_value(server, wait_no_replica, "OFF"))
-		text_line(out, "%s%s = ON", prefix, wait_no_replica);
-}
-
-bool
-setup_is_lossless(struct setup *s, const struct setup_server *server)
-{
-	struct buf missing = { 0 };
-	bool complete;
-
-	semi_sync_options(s, server, server != s->primary, &missing);
-	complete = missing.len == 0;
-	buf_fini(&missing);
-	return complete;
 }
 
 bool
@@ -393,9 +341,9 @@ warn_of_replication(struct setup *s, const struct setup_server *server)
 		text_line(&s->warnings,
 		    "%s replicates by binlog position. Stop replication, set %s, and start it again",
 		    name,
-		    server->is_mariadb	    ? "MASTER_USE_GTID = slave_pos"
-		    : has_new_names(server) ? "SOURCE_AUTO_POSITION = 1"
-					    : "MASTER_AUTO_POSITION = 1");
+		    server->is_mariadb ? "MASTER_USE_GTID = slave_pos"
+		    : setup_has_new_names(server) ? "SOURCE_AUTO_POSITION = 1"
+						  : "MASTER_AUTO_POSITION = 1");
 }
 
 /* The strongest read-only mode of the server's version. */
@@ -457,7 +405,7 @@ setup_options(
 		if (is_in_scope(server, options[i].scope))
 			require_option(server, "",
 			    options[i].old_name != NULL &&
-				    !has_new_names(server)
+				    !setup_has_new_names(server)
 				? options[i].old_name
 				: options[i].name,
 			    options[i].value, out);
@@ -468,8 +416,7 @@ setup_options(
 		read_only_options(server, out);
 	else if (s->servers == 1 && setup_has_value(server, "server_id", "1"))
 		new_server_options(s, server, out);
-	/* DurabilityPolicy turns the replica side on and off by itself. */
-	semi_sync_options(s, server, !setup_manages_semi_sync(s), out);
+	setup_semi_sync_options(s, server, out);
 	if (!server->is_mariadb &&
 	    version_at_least(server->version, 8, 0, 17) &&
 	    setup_variable(server, "clone_enable_compression") == NULL)

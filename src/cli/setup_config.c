@@ -14,6 +14,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "analysis/outage.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "config/build.h"
@@ -26,8 +27,6 @@ static const struct {
 	const char *json, *why;
 } recommended[] = {
 	{ CFG_instance_poll_seconds, "1", "detect a failure quickly" },
-	{ CFG_recover_primary_cluster_filters, "[\"*\"]",
-	    "fail over automatically" },
 	{ CFG_recover_intermediate_cluster_filters, "[\"*\"]",
 	    "replace intermediate sources" },
 	{ CFG_recover_non_writeable_primary, "true",
@@ -393,17 +392,46 @@ add_seeds(struct setup *s)
 	}
 }
 
-/* The servers with lossless semi-sync; 0 unless the primary is one of them. */
-static size_t
-count_lossless(struct setup *s)
+/* Makes the value apply to this cluster. Takes over the reference to it. */
+static void
+set_for_cluster(struct setup *s, enum config_key key, json_t *value)
 {
-	size_t lossless = 0;
+	if (!json_equal(setup_cluster_value(s, key), value))
+		setup_set(cluster_keys(s), key, json_incref(value));
+	/* An entry of ClusterPolicies can override the top level. */
+	if (!json_equal(setup_cluster_value(s, key), value))
+		setup_set(setup_own_policy(s), key, json_incref(value));
+	json_decref(value);
+}
 
-	if (s->primary == NULL || !setup_is_lossless(s, s->primary))
-		return 0;
-	for (size_t i = 0; i < s->servers; i++)
-		lossless += setup_is_lossless(s, &s->server[i]);
-	return lossless;
+/* Stores the user's answer, if any. Returns whether the key is now true. */
+static bool
+add_answer(struct setup *s, enum config_key key, enum setup_answer answer)
+{
+	if (answer != ANSWER_NONE)
+		set_for_cluster(s, key, json_boolean(answer == ANSWER_YES));
+	return json_is_true(setup_cluster_value(s, key));
+}
+
+static void
+add_failover(struct setup *s)
+{
+	const enum config_key filters = CFG_recover_primary_cluster_filters;
+
+	if (!s->withholds_failover) {
+		recommend(s, filters, "[\"*\"]", "fail over automatically");
+	} else if (setup_has_key(s, filters) ||
+		   setup_cluster_value(s, CFG_automatic_failover) != NULL) {
+		set_for_cluster(s, CFG_automatic_failover, json_string("off"));
+	} else {
+		/* A later run would keep the placeholder of the package. */
+		setup_set(s->keys, filters, NULL);
+	}
+	if (setup_cluster_value(s, CFG_automatic_failover) != NULL)
+		text_line(&s->choices,
+		    "# AutomaticFailover %s applies to this cluster",
+		    json_text(
+			s, setup_cluster_value(s, CFG_automatic_failover)));
 }
 
 /*
@@ -413,69 +441,58 @@ count_lossless(struct setup *s)
 static void
 add_failover_delays(struct setup *s)
 {
-	const json_t *crash =
-	    setup_cluster_value(s, CFG_failover_crash_delay_milliseconds);
+	const enum config_key crash = CFG_failover_crash_delay_milliseconds;
+	const json_t *previous = setup_cluster_value(s, crash);
 	bool has_one_delay =
-	    crash == NULL &&
+	    previous == NULL &&
 	    setup_cluster_value(s, CFG_failover_delay_milliseconds) != NULL;
-	bool is_lossless = count_lossless(s) > 1;
 
 	recommend(s, CFG_failover_delay_milliseconds, "2000",
 	    "tolerate a freeze of 2 seconds");
 	if (has_one_delay)
 		return;
-	if (is_lossless && json_integer_value(crash) > 0)
-		text_line(&s->warnings,
-		    "With semi-sync, a crashed primary can be replaced at once without a loss. "
-		    "Set FailoverCrashDelayMilliseconds to 0 in %s",
-		    s->file);
-	recommend(s, CFG_failover_crash_delay_milliseconds,
-	    is_lossless ? "0" : "20000",
-	    is_lossless ? "replace a crashed primary at once"
-			: "without semi-sync, await a restart");
+	if (previous != NULL ? json_integer_value(previous) == 0
+			     : s->is_lossless)
+		recommend(s, crash, "0", "replace a crashed primary at once");
+	else
+		recommend(s, crash,
+		    arena_printf(&s->arena, "%d", ASYNC_CRASH_DELAY_MS),
+		    "await a restart, but only without semi-sync");
 }
 
 static void
 add_durability(struct setup *s)
 {
-	const char *obstacle = NULL;
+	const enum config_key key = CFG_durability_policy;
+	const char *obstacle = setup_semi_sync_obstacle(s), *policy;
+	bool has_spare = s->servers + s->uninspected >= DURABLE_SERVERS_MIN;
+	const char *wanted = has_spare ? "wait" : "continue-alone";
 
-	if (count_lossless(s) < DURABLE_SERVERS_MIN)
-		obstacle = "it needs 3 servers with the semi-sync of step 2";
-	else if (json_is_true(
-		     value_of(s, CFG_enforce_exact_semi_sync_replicas)) ||
-		 json_is_true(
-		     value_of(s, CFG_recover_locked_semi_sync_primary)))
-		obstacle = "other keys of your file manage semi-sync";
-	if (obstacle != NULL && s->is_new_cluster && setup_manages_semi_sync(s))
-		text_line(&s->warnings,
-		    "The DurabilityPolicy of %s also applies to this cluster, but %s. "
-		    "To exempt the cluster, run: orchestrator-client policy %s DurabilityPolicy=off",
-		    s->file, obstacle, setup_name(s, s->server->key));
-	if (obstacle == NULL ||
-	    setup_cluster_value(s, CFG_durability_policy) != NULL)
-		recommend(s, CFG_durability_policy, "\"wait\"",
-		    s->shares_file
-			? "each commit waits for a replica"
-			: "in every cluster, each commit waits for a replica");
-	else
-		text_line(&s->choices, "# No DurabilityPolicy: %s", obstacle);
-}
-
-/* Stores the user's answer, if any. Returns whether the key is now true. */
-static bool
-add_answer(struct setup *s, enum config_key key, enum setup_answer answer)
-{
-	const json_t *value = setup_cluster_value(s, key);
-	json_t *wanted = json_boolean(answer == ANSWER_YES);
-
-	if (answer != ANSWER_NONE && !json_equal(value, wanted)) {
-		setup_set(cluster_keys(s), key, wanted);
-		/* An entry of ClusterPolicies can override the top level. */
-		if (!json_equal(setup_cluster_value(s, key), wanted))
-			setup_set(setup_own_policy(s), key, wanted);
+	if (s->semi_sync == ANSWER_YES && !setup_manages_semi_sync(s))
+		set_for_cluster(s, key, json_string(wanted));
+	else if (s->semi_sync == ANSWER_NO)
+		set_for_cluster(s, key, json_string("off"));
+	if (!setup_manages_semi_sync(s)) {
+		text_line(&s->choices, "# No DurabilityPolicy: %s",
+		    obstacle != NULL
+			? obstacle
+			: "orchestrator leaves semi-sync as it is. See -semi-sync");
+		return;
 	}
-	return json_is_true(setup_cluster_value(s, key));
+	policy = json_string_value(setup_cluster_value(s, key));
+	recommend(s, key, arena_printf(&s->arena, "\"%s\"", wanted),
+	    arena_printf(&s->arena, "%seach commit waits for a replica%s",
+		s->shares_file ? "" : "in every cluster, ",
+		has_spare ? "" : " while there is one"));
+	if (strcasecmp(policy, wanted) != 0)
+		text_line(&s->choices,
+		    "# For %s servers, consider: orchestrator-client policy %s DurabilityPolicy=%s",
+		    has_spare ? "three or more" : "fewer than three",
+		    setup_name(s, s->server->key), wanted);
+	if (obstacle != NULL)
+		text_line(&s->warnings,
+		    "The DurabilityPolicy of %s applies to this cluster, but %s",
+		    s->file, obstacle);
 }
 
 static void
@@ -656,6 +673,7 @@ setup_configuration(struct setup *s)
 	if (s->replication.user != NULL)
 		add_account(s, &s->replication, &replication);
 	add_seeds(s);
+	add_failover(s);
 	add_recommended(s);
 	add_failover_delays(s);
 	add_durability(s);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the topology for orchestrator setup; see setup.h. Changes nothing. */
+/* Reads the topology for orchestrator setup; see setup.h. */
 #include "config.h"
 
 #include "cli/setup.h"
@@ -67,6 +67,25 @@ setup_query(struct setup *s, const struct setup_server *server, const char *sql,
 	if (blocking_query(server->connection, sql, DUR_S(QUERY_SECONDS),
 		result, &s->arena, err) != ERR_NONE)
 		return err_wrap(err, "%s", setup_name(s, server->key));
+	return ERR_NONE;
+}
+
+enum err_code
+setup_execute(struct setup *s, const struct setup_server *server,
+    const char *sql, struct err *err)
+{
+	struct text_table result;
+	unsigned line = 1;
+
+	for (size_t n = 0; *sql != '\0'; sql += n + 1, line++) {
+		n = strcspn(sql, "\n");
+		if (setup_query(s, server,
+			arena_printf(&s->arena, "%.*s", (int)n - 1, sql),
+			&result, err) != ERR_NONE)
+			return err_wrap(err,
+			    "statement %u failed, after the earlier ones were run",
+			    line);
+	}
 	return ERR_NONE;
 }
 

@@ -128,7 +128,7 @@ sub make_files {
 # The shell command that runs another one on a terminal, and answers its questions.
 sub answering_yes {
 	my ($command) = @_;
-	return "printf 'y\\n%.0s' 1 2 3 4 5 6 | script -E never -qec '$command' /dev/null";
+	return "printf 'y\\n%.0s' 1 2 3 4 5 6 7 8 | script -E never -qec '$command' /dev/null";
 }
 
 # Returns whether all commands succeeded, and their output.

@@ -45,6 +45,7 @@ REAL_TESTS += %D%/failover.t %D%/takeover.t %D%/heirs.t %D%/intermediate.t \
 	%D%/disk.t %D%/locked.t %D%/kinds.t
 REAL_TESTS += %D%/hook_access.t
 REAL_TESTS += %D%/first_cluster.t %D%/production.t %D%/setup.t %D%/setup_group.t
+REAL_TESTS += %D%/setup_lossless.t %D%/password_expiry.t
 REAL_TESTS += %D%/controls.t %D%/privileged.t %D%/reset_forget.t %D%/reset_restore.t
 REAL_TESTS += %D%/matrix.t %D%/positions.t %D%/slow_link.t %D%/sources.t %D%/untidy.t
 REAL_TESTS += %D%/addresses.t %D%/certificates.t %D%/distance.t %D%/firewall.t %D%/truncated_primary.t

@@ -2,11 +2,13 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # A dry run names the MariaDB accounts and events that read_only does not stop, and
-# the statement that it prints stops them. No server setting can take its place.
+# the statement that it prints stops them. A switchover is refused while such a client is
+# connected over the network. No server setting can take its place.
 use strict;
 use warnings;
 use lib map { "$ENV{top_srcdir}/t/$_" } qw(lib explore);
 use Explore::Connection;
+use POSIX ();
 use Scenario;
 use Test::More;
 
@@ -27,7 +29,8 @@ sub can_write {
 
 sub warnings_of {
 	my ($s, $route) = @_;
-	return join "\n", @{ $s->api("$route?dry-run=true")->{Details}{Warnings} };
+	my $consent = $route =~ /^force/ ? q{} : '&accept-loss=true';
+	return join "\n", @{ $s->api("$route?dry-run=true$consent")->{Details}{Warnings} };
 }
 
 # Waits until the plan names exactly these writers, and returns their statements.
@@ -36,6 +39,7 @@ sub fixes {
 	my %fix;
 	$s->soon("each $kind is named: @names", sub {
 		%fix = warnings_of($s, $SWITCHOVER) =~ /^The $kind (\S+) can write .* run: (.*)/mg;
+		delete @fix{ grep { /^root@/ } keys %fix };    # for the host name under which the template was made
 		return "@{[ sort keys %fix ]}" eq "@names";
 	});
 	return values %fix;
@@ -76,7 +80,7 @@ SQL
 	my @fixes = fixes($s, 'connected account', map { "$_\@%" } @writers);
 	fixes($s, 'account', qw(admin@% idle@% plain@elsewhere));
 	like(warnings_of($s, $_), qr/account owner/, "$_ warns too") for qw(promote/{b} force-master-failover/{a});
-	like(scalar $s->daemon->client('switchover', $s->addr('a'), qw(--at 2037-01-01T00:00:00Z --dry-run)),
+	like(scalar $s->daemon->client('switchover', $s->addr('a'), qw(--at 2037-01-01T00:00:00Z --dry-run --accept-loss)),
 	    qr/account owner/, 'and so does a scheduled switchover');
 	$s->sql('a', $_) for @fixes;
 	fixes($s, 'connected account');
@@ -117,7 +121,59 @@ sub narrow_grant {
 	my $session = login($s, 'a', 'legacy');
 	fixes($s, 'connected account', 'legacy');
 	like(warnings_of($s, $SWITCHOVER), qr/Not all accounts.*global_priv/, 'the plan says that its list is incomplete');
-	return is($s->api($SWITCHOVER)->{Details}{Outcome}, 'success', 'the switchover proceeds');
+	like(refusal_of($s, $SWITCHOVER), qr/account legacy .*REVOKE SUPER, /, 'the switchover is refused');
+	return $s->sql('a', "DROP USER legacy; GRANT SELECT ON mysql.global_priv TO $Topology::USER");
+}
+
+sub refusal_of {
+	my ($s, $route) = @_;
+	my ($status, $answer) = $s->daemon->get($s->fill("/api/$route"));
+	return $status == 200 ? 'not refused' : $answer->{Message};
+}
+
+sub consent {
+	my ($s) = @_;
+	my $refusal = qr/connected account writer\@% can write .*--accept-loss.*REVOKE/s;
+	$s->begin(RestartProcesses => ['true']);
+	$s->sql('a', 'CREATE USER writer; GRANT ALL ON *.* TO writer');
+	$s->write_row(qw(b c));
+	$s->api('tag/{a}/rack/one');
+	my ($session, $cluster) = (login($s, 'a', 'writer'), $s->addr('a'));
+	like(refusal_of($s, $_), $refusal, "$_ is refused") for "schedule-switchover/$cluster?at=2037-01-01T00:00:00Z",
+	    "rolling-restart/$cluster?force=true", $SWITCHOVER, "$SWITCHOVER?force=true", 'graceful-master-takeover/{a}/{b}', 'promote/{b}';
+	like(scalar $s->daemon->client('switchover', $s->addr('a'), '--yes'), $refusal, 'so is the short command');
+	like(scalar $s->daemon->client(qw(evacuate tag rack=one --dry-run)), $refusal, 'and an evacuation');
+	is($s->writable, 'a', 'nothing has changed');
+	unlike(scalar $s->daemon->client(@{$_}, qw(--dry-run --accept-loss)), qr/refused|takes no/, "$_->[0] takes --accept-loss")
+	    for [qw(evacuate tag rack=one)], [ 'restart', $s->addr('a'), '--force' ], [ 'switchover', $s->addr('a') ];
+
+	$s->api('evacuate/tag/rack=one?accept-loss=true');
+	$s->await_promotion('b');
+	$s->soon('the evacuation is complete', sub { $s->daemon->client('evacuation') =~ /safe to stop/i });
+	$s->api('end-evacuation');
+	$s->soon('and has ended', sub { $s->api('evacuation')->{State} eq 'ended' });
+	$session = login($s, 'b', 'writer');
+	$s->api('schedule-switchover/' . $s->addr('b') . '/{c}?accept-loss=true&at=' . POSIX::strftime('%FT%TZ', gmtime));
+	$s->await_promotion('c');
+	return $s->sql('c', 'DROP USER writer');
+}
+
+sub role_of_setup {
+	my ($s) = @_;
+	my @setup = ('env', "MYSQL_PWD=$Topology::PASSWORD", "ORCHESTRATOR_REPLICATION_PASSWORD=$Topology::REPL_PASSWORD",
+	    Daemon::binary(), 'setup', $s->addr('a'), '-user', $Topology::ADMIN, '-apply', '-semi-sync=false');
+	$s->begin;
+	$s->sql('a', 'CREATE USER shop, report; GRANT ALL ON *.* TO shop; CREATE ROLE everything; GRANT ALL ON *.* TO everything; '
+	    . 'GRANT everything TO report; SET DEFAULT ROLE everything FOR report');
+	like(Topology::output(@setup), qr/account `shop`\S+ can write.*-read-only-role/s, 'setup offers the role');
+	ok(can_write($s, 'b', 'shop'), 'and changes no account without consent');
+	like(Topology::output(@setup, '-read-only-role'), qr/^REVOKE .*ready on 3 of 3/ms, '-read-only-role');
+	like(Topology::output(@setup), qr/\A(?!.*-read-only-role).*ready on 3 of 3/s, 'the administrator can run setup again');
+	my @pool = map { login($s, 'a', $_) } qw(shop report);
+	is($s->api($SWITCHOVER)->{Details}{Outcome}, 'success', 'a switchover needs no consent');
+	is_deeply([ grep { can_write($s, 'a', $_) } qw(shop report) ], [], 'no client can write to the former primary');
+	my $operator = login($s, 'a', 'shop');
+	return ok(eval { $operator->query($_) for 'SET ROLE read_only_admin', $WRITE; 1 }, 'except after SET ROLE');
 }
 
 # If a later version of MariaDB fails here, it may have a usable barrier.
@@ -145,5 +201,7 @@ Scenario->run(
 	'mariadb: accounts' => \&accounts,
 	'mariadb: events' => \&events,
 	'mariadb: the narrow grant' => \&narrow_grant,
+	'mariadb: consent' => \&consent,
+	'mariadb: the role of setup' => \&role_of_setup,
 	'mariadb: barriers' => \&barriers,
 );

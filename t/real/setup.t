@@ -90,7 +90,27 @@ is_deeply([ $report =~ /will not discover \S+:(\d+),/g ], [ $flavour eq 'mysql' 
     'a replica that is neither a seed nor named by its source gets a warning');
 
 local $ENV{ORCHESTRATOR_TOPOLOGY_PASSWORD} = $password;
-like(setup('c', '-apply', '-force', '-read-only-replicas', '-file', $file), qr/\Aexit 0\n.*ready on 3 of 3/s, '-apply, through a replica');
+subtest 'failover without semi-sync needs consent' => sub {
+	my $other = $t->dir . '/consent.json';
+	my $keys_after = sub {
+		$report = setup('a', '-file', $other, @_);
+		my $keys = JSON::PP::decode_json(Topology::read_file($other));
+		return join q{ }, map { ref ? "@{$_}" : $_ // q{-} } @{$keys}{qw(RecoverMasterClusterFilters AutomaticFailover DurabilityPolicy)};
+	};
+	Topology::write_file($other, Topology::read_file("$ENV{top_srcdir}/contrib/packaging/orchestrator.conf.json"));
+	is($keys_after->('-semi-sync=false'), '- - off', 'it is not written');
+	like($report, qr/has no automatic failover.*loses the acknowledged commits.*-accept-async-loss/, 'and the report says why');
+	is($keys_after->('-accept-async-loss'), '* - off', 'until a flag accepts the loss');
+	Topology::write_file($other, '{"RecoverMasterClusterFilters": ["*"]}');
+	is($keys_after->(), '* - -', 'a file that enables it has consented, and keeps its commits asynchronous');
+	Topology::write_file($other, '{"RecoverMasterClusterFilters": ["*"], "DurabilityPolicy": "wait"}');
+	is($keys_after->('-semi-sync=false'), '* off off', 'but not if it has relied on the policy');
+	unlink $other;
+	is($keys_after->(), $flavour eq 'mysql' ? '- - wait' : '* - wait', 'without -apply, the servers must have the plugins');
+	unlike($report, qr/_enabled = /, 'no server is to start as a semi-sync replica');
+};
+
+like(setup('c', qw(-apply -force -read-only-replicas -semi-sync=false -accept-async-loss -file), $file), qr/\Aexit 0\n.*ready on 3 of 3/s, '-apply, through a replica');
 is(Topology::read_file("$file.old"), 'mine', '-force keeps the old file');
 like(setup('a', '-apply', '-force', '-file', $file), qr/\Aexit 0\n(?!.*is now)/s, 'and can be repeated without a change');
 {
@@ -111,8 +131,8 @@ my $configuration = JSON::PP->new->decode(Topology::read_file($file));
 ok($configuration->{EnforceReadOnlyReplicas}, 'replicas are kept read-only');
 is($configuration->{MySQLTopologyPassword}, $password, 'a password stays text');
 is_deeply([ @{$configuration}{qw(AutoRejoinOldPrimary AuditToBackendDB PrometheusPerServerMetrics
-    RecoveryPeriodMaxFailovers DurabilityPolicy AutoRebuild)} ], [ (JSON::PP::true) x 3, 3, undef, undef ],
-    'stock servers get the recommended keys, but no durability policy and no rebuilds');
+    RecoveryPeriodMaxFailovers DurabilityPolicy AutoRebuild)} ], [ (JSON::PP::true) x 3, 3, 'off', undef ],
+    'asynchronous servers get the recommended keys, but no rebuilds');
 is("@{$configuration}{qw(FailoverDelayMilliseconds FailoverCrashDelayMilliseconds)}", '2000 20000',
     'and wait for the restart of a crashed primary');
 
@@ -140,8 +160,8 @@ subtest 'an existing file' => sub {
 	like($report, qr{^# To give the hooks SSH access, run as root: /\S+/authorize( \S+){3}$}m, 'and prints the next command');
 	my %hooks = (RebuildProcesses => ['copy'], RestartProcesses => ['restart']);
 	is_deeply(updated({ %own, %hooks }, '-hooks'), { %own, %hooks }, 'but keeps other hooks');
-	is_deeply(updated(Topology::read_file("$ENV{top_srcdir}/contrib/packaging/orchestrator.conf.json"))
-	    ->{RecoverMasterClusterFilters}, [q{*}], 'the placeholders of the package are filled in');
+	is_deeply(updated(Topology::read_file("$ENV{top_srcdir}/contrib/packaging/orchestrator.conf.json"),
+	    qw(-semi-sync=false -accept-async-loss))->{RecoverMasterClusterFilters}, [q{*}], 'the placeholders of the package are filled in');
 };
 delete @{$configuration}{qw(ListenAddress SQLite3DataFile)};
 my $daemon = Daemon->new(%{$configuration});

@@ -137,7 +137,7 @@ subtest 'keys that would change a running server' => sub {
 	like(setup('a', @flags, '-read-only-replicas'), qr/writable replica $replica/, 'it is also named with the flag');
 	ok($enforces->(), 'which sets the key');
 	local $ENV{SHELL} = '/bin/sh';
-	my $command = join q{ }, Daemon::binary(), 'setup', $t->addr('a'), "-user $Topology::ADMIN -auto-rebuild=false @flags";
+	my $command = join q{ }, Daemon::binary(), 'setup', $t->addr('a'), "-user $Topology::ADMIN -semi-sync -auto-rebuild=false @flags";
 	like(Topology::output('sh', '-c', 'echo y | script -qec "$0" /dev/null', $command), qr/Keep the replicas read-only/, 'a terminal is asked');
 	ok($enforces->(), 'and the answer is stored');
 
@@ -187,7 +187,8 @@ subtest 'a second cluster' => sub {
 	$t->sql('x', "ALTER USER '$Topology::USER'\@'$_' IDENTIFIED BY 'Second-1'") for @hosts;
 	{
 		local @ENV{qw(ORCHESTRATOR_TOPOLOGY_PASSWORD ORCHESTRATOR_REPLICATION_PASSWORD)} = qw(Second-1 Second-2);
-		like(setup('x', '-auto-rebuild'), qr/\Aexit 0\n.*^# ClusterPolicies /ms, 'setup with other passwords');
+		like(setup('x', '-auto-rebuild'), qr/\Aexit 0\n.*^# (?:DurabilityPolicy "continue-alone"|For fewer than three).*^# ClusterPolicies /ms,
+		    'setup with other passwords');
 	}
 	my $both = keys_of($file);
 	my @kept = grep { $_ ne 'DiscoverySeeds' } keys %{$first}, 'AutoRejoinOldPrimary';
