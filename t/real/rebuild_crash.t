@@ -102,8 +102,8 @@ sub check_refused_clones {
 	$j->daemon->configure(RebuildDonorUser => $Topology::USER, RebuildDonorPassword => 'wrong');
 	$j->api('reload-configuration');
 	like(rebuild($j), qr/Access denied.*is unchanged/, 'a clone fails before it drops data');
-	unlike(value($t, 'c', q{SELECT IFNULL(MAX(VARIABLE_VALUE), '') FROM performance_schema.persisted_variables}
-	    . q{ WHERE VARIABLE_NAME = 'innodb_doublewrite_dir'}), qr/#doublewrite/, 'the old data keeps its doublewrite files');
+	is(value($t, 'c', q{SELECT COUNT(*) FROM performance_schema.persisted_variables WHERE VARIABLE_VALUE LIKE '%#doublewrite%'}),
+	    0, 'the old data keeps its doublewrite files');
 	$j->daemon->configure(RebuildDonorUser => q{});
 	$j->api('reload-configuration');
 	return $j->await_healthy;
@@ -117,7 +117,10 @@ sub doublewrite {
 	my %used;
 	check_refused_clones($j);
 	for my $round (1, 2) {
-		$j->write_errant('c', map { -100 * $round - $_ } 1 .. 20);
+		# These rows fill pages that are empty on the donor, and advance the LSN beyond the donor's.
+		$j->write_errant('c');
+		$t->sql('c', 'INSERT INTO trial.written VALUES ' . join(q{,}, map { "(-$_, 0)" } 1 .. 800) . q{;}
+		    . 'UPDATE trial.written SET server = server + 1 WHERE id < 0;' x 20);
 		my $id = $j->request('rebuild/{c}/{b}');
 		if ($round == 2) {
 			$j->await_job($id, 'to copy', sub { $_[0]{Step} eq 'copy' });
