@@ -60,10 +60,8 @@ sub check_flavour {
 	return if $flavour ne 'mysql';
 
 	$t->sql('a', "REVOKE SELECT (User, Host, password_last_changed, password_lifetime) ON mysql.user FROM $Topology::USER");
-	return ok(eval { Topology::wait_for('the notice', sub {
-		$daemon->get('/api/failover-verdict/' . $t->addr('a') . '?refresh=true');
-		$daemon->client('status') =~ /\[password-expiry-unknown\]\n.*GRANT SELECT \(User, /;
-	}, 30) }, 'a missing grant is named');
+	my $verdict = $daemon->get('/api/failover-verdict/' . $t->addr('a') . '?refresh=true');
+	return like(JSON::PP::encode_json($verdict), qr/GRANT SELECT \(User, Host, password_last_changed/, 'a missing grant is named');
 }
 
 for my $flavour (grep { /$flavours/ } Topology::flavours_for('password expiry')) {
