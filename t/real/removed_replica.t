@@ -98,6 +98,9 @@ sub returns_to_primary {
 	$d->start;
 	await('c replicates without waiting for its next attempt', sub { $t->is_replicating('c') });
 	await_set(qw(b c));
+	await('c acknowledges', sub {
+		$d->get('/api/instance/' . $t->addr('c') =~ tr{:}{/}r)->{SemiSyncReplicaStatus};
+	});
 	is(init_connect(), $own, 'init_connect is as before');
 
 	note 'the block cannot be verified, or has no effect';
