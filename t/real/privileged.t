@@ -39,7 +39,6 @@ sub fixes {
 	my %fix;
 	$s->soon("each $kind is named: @names", sub {
 		%fix = warnings_of($s, $SWITCHOVER) =~ /^The $kind (\S+) can write .* run: (.*)/mg;
-		delete @fix{ grep { /^root@/ } keys %fix };    # for the host name under which the template was made
 		return "@{[ sort keys %fix ]}" eq "@names";
 	});
 	return values %fix;

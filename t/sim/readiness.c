@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 #include "actors/cluster_config.h"
-#include "actors/preflight/checker.h"
+#include "actors/preflight/checker_startup.h"
 #include "base/events.h"
 #include "base/mem.h"
 #include "runtime/sim.h"
@@ -26,12 +26,20 @@ static struct {
 	bool login_fails;
 } cluster[CLUSTERS_MAX];
 
-/* ---- replacements for checker.c and cluster_config.c ---- */
+/* ---- replacements for the checker and cluster_config.c ---- */
 
 enum checker_reach
 checker_reach(const struct member *m)
 {
 	return m->health.failures == 0 ? CHECKER_HEALTHY : CHECKER_DOWN;
+}
+
+uint64_t
+check_startup_digest(struct ctx *ctx, const struct cluster_snap *snap)
+{
+	(void)ctx;
+	(void)snap;
+	return 1;
 }
 
 uint64_t
