@@ -150,7 +150,7 @@ test_choices(void)
 	    "'Description':'Make a read-only primary writable',"
 	    "'Choices':['true','false']",
 	    "a boolean has its description and two choices");
-	contains(policy, "reported as a problem','Choices':[]",
+	contains(policy, "loss of older transactions','Choices':[]",
 	    "a number has no choices");
 }
 
