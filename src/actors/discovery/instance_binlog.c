@@ -10,7 +10,6 @@
 
 #include "analysis/rewind.h"
 #include "topology/errant_local.h"
-#include "topology/network_limits.h"
 #include "topology/position/coord.h"
 
 #define SETUP_RETRY_AFTER DUR_S(600)
@@ -111,8 +110,8 @@ note_result(struct inst *in, struct ctx *ctx)
 static bool
 continue_scans(struct inst *in, struct ctx *ctx)
 {
-	dur_t limit = network_limit_above(
-	    NET_STATEMENT, NET_SHORT_QUERY, in->health.round_trip);
+	dur_t limit =
+	    DUR_S(in->config->config->mysql_discovery_read_timeout_seconds);
 	struct instance *facts = probe_facts(in->probe);
 	const char *query;
 
@@ -130,8 +129,7 @@ continue_scans(struct inst *in, struct ctx *ctx)
 		    in->told.raw != NULL ? &in->told.raw->self_coord : NULL,
 		    &in->arena);
 	}
-	/* The server has answered, so a slow scan is not a failure. */
-	act_cancel(ctx, &in->slow);
+	/* The server can hang during a scan, as during any part of a probe. */
 	in->serial = act_request(ctx, in->session, session_run, limit,
 	    .generation = in->memory.generation, .text = query,
 	    .limit_us = limit.us);
@@ -154,22 +152,35 @@ instance_begin_scans(struct inst *in, struct ctx *ctx)
 	return continue_scans(in, ctx);
 }
 
+static bool
+abandon_probe(struct inst *in, enum err_code code, const char *reason)
+{
+	in->binlog.subject = SCAN_NONE;
+	probe_memory_distrust(&in->memory);
+	err_set(&in->probe->err, code, "%s", reason);
+	return false;
+}
+
 bool
 instance_continue_scans(
     struct inst *in, struct ctx *ctx, const struct probe_reply *r)
 {
 	/* The server may have restarted again. The next probe repeats all. */
-	if (r->stale || r->code == ERR_UNREACHABLE || r->code == ERR_BUSY) {
-		in->binlog.subject = SCAN_NONE;
-		probe_memory_distrust(&in->memory);
-		err_set(&in->probe->err, ERR_BUSY,
+	if (r->stale || r->code == ERR_UNREACHABLE || r->code == ERR_BUSY)
+		return abandon_probe(in, ERR_BUSY,
 		    "the connection was lost while the binary logs were read");
-		return false;
+	/* If later probes get this far, only the scan is slow, and it is
+	 * omitted. */
+	if (r->code == ERR_TIMEOUT && !in->binlog.timed_out) {
+		in->binlog.timed_out = true;
+		return abandon_probe(
+		    in, ERR_TIMEOUT, "reading the binary logs has timed out");
 	}
 	binlog_scan_take(&in->binlog.scan,
 	    r->code == ERR_NONE ? r->rows : (struct bin){ 0 });
 	if (continue_scans(in, ctx))
 		return true;
+	in->binlog.timed_out = false;
 	in->probe->uptime +=
 	    (uint64_t)(mono_sub(act_now(ctx), in->binlog.began).us /
 		       DUR_S(1).us);

@@ -171,6 +171,7 @@ struct inst {
 		struct binlog_scan scan;
 		mono_t began;	  /* the first scan of this probe */
 		bool restarted;	  /* since the previous probe */
+		bool timed_out;	  /* a scan that has not completed since */
 		mono_t setup_due; /* after a failure of SCAN_OWN_SETUP */
 	} binlog;
 
