@@ -400,20 +400,26 @@ head_lacks(struct positions *ps, uint32_t head, const struct mariadb_gtid *g)
 
 /*
  * An early write can be from a time as the primary. A head that was restored
- * from a later backup has it, but its state does not name it. So the head must
- * not have replicated that far, or must have logged a replicated GTID before g.
+ * from a later backup has it, but its state does not name it. Neither does a
+ * head that logged nothing for it, as for DROP TEMPORARY TABLE. So the head must
+ * not have replicated that far. Or it must have logged a replicated GTID before
+ * g, and none of g's server.
  */
 static bool
 head_would_name(struct positions *ps, uint32_t head, const struct mariadb_gtid *g)
 {
 	const struct instance *in = ps->pl->at[head].in;
 	struct mariadb_pos state = errant_state(in, &ps->arena);
+	bool logged_earlier = false, followed_maker = false;
 
-	for (size_t k = 0; k < state.n; k++)
-		if (state.at[k].domain == g->domain && state.at[k].seq < g->seq &&
-		    state.at[k].server != in->server_id)
-			return true;
-	return !mariadb_pos_reached(
+	for (size_t k = 0; k < state.n; k++) {
+		if (state.at[k].domain != g->domain)
+			continue;
+		followed_maker |= state.at[k].server == g->server;
+		logged_earlier |= state.at[k].seq < g->seq &&
+		    state.at[k].server != in->server_id;
+	}
+	return (logged_earlier && !followed_maker) || !mariadb_pos_reached(
 	    history_parse_position(in->mariadb_slave_pos, &ps->arena).pos, *g);
 }
 
