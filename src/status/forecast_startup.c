@@ -29,9 +29,11 @@ review_startup(struct review *v, const struct member *m)
 	const struct member *primary = v->c->primary;
 	bool semi_sync;
 
-	if (p == NULL || primary == NULL || !world_is_fresh(v->w, m))
+	/* An unreachable server keeps its result: it is the one that will
+	 * start. */
+	if (p == NULL || primary == NULL)
 		return;
-	if (p->startup.lacks_privilege)
+	if (p->startup.lacks_privilege && world_is_fresh(v->w, m))
 		add_missing_privilege(v, m, &p->startup);
 	if (!startup_is_writable(&p->startup))
 		return;

@@ -51,7 +51,11 @@ sub without_read_only {
 	soon('the status reports a server that starts writable', sub { $j->condition('starts-writable') }) or return;
 	like($j->condition('starts-writable')->{Message}, qr/read_only=1/, 'with the line to add');
 	ok(!$j->api('cluster-status/<a>')->{Durable}, 'and the cluster is not durable');
-	return if !$persists;
+	if (!$persists) {
+		$t->kill($_) for $t->names;
+		soon('the primary is unreachable', sub { !$j->api('cluster-status/<a>')->{Writable} });
+		return ok($j->condition('starts-writable'), 'the condition outlasts a failure of the servers');
+	}
 
 	my $grant = $j->await_condition('persist-privilege')->{Command};
 	like($grant, qr/^GRANT \Q$GRANT/, 'the status names the missing grant');
