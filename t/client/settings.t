@@ -63,4 +63,8 @@ for my $case (
 	like(request_with($case->[1]), $case->[2], "$case->[0] is reported");
 }
 like(request_with(sub { shift }, qw(-c search -i), 'a b' x 20_000), qr/=(?:a%20b){20000}$/m, 'a long operand is encoded whole');
+unlink "$dir/client.conf";
+mkdir "$dir/client.conf";
+like(Topology::output('bash', "$dir/client", qw(-c clusters)), qr/client[.]conf is ignored/, 'an unreadable file is named');
+
 done_testing();
