@@ -504,8 +504,7 @@ report_next_steps(struct setup *s, struct buf *out)
 }
 
 static void
-report(struct setup *s, const struct flags *f, const struct buf *sql,
-    const char *configuration)
+report(struct setup *s, const struct flags *f, const char *configuration)
 {
 	struct buf out = { 0 };
 
@@ -516,7 +515,7 @@ report(struct setup *s, const struct flags *f, const struct buf *sql,
 	    f->apply ? "Running" : "Add -apply, or run this",
 	    s->primary != NULL ? setup_name(s, s->primary->key)
 			       : "the primary");
-	buf_str(&out, buf_text(sql));
+	setup_account_sql(s, f->apply, &out);
 	setup_report_semi_sync(s, &out);
 	report_options(s, &out);
 	buf_chr(&out, '\n');
@@ -661,14 +660,14 @@ prepare_topology(struct setup *s, const struct flags *f, struct err *err)
 	if (f->apply && setup_apply_semi_sync(s, err) != ERR_NONE)
 		return;
 	configuration = setup_configuration(s);
-	setup_account_sql(s, &sql);
+	setup_account_sql(s, false, &sql);
 	if (s->group != NULL)
 		setup_write_group(s, err);
 	if (err->code == ERR_NONE && f->file[0] != '\0')
 		setup_write_file(s, f->file, configuration,
 		    s->is_rerun ? READ_AS_BEFORE : READ_BY_SERVICE, err);
 	if (err->code == ERR_NONE)
-		report(s, f, &sql, configuration);
+		report(s, f, configuration);
 	if (err->code == ERR_NONE && f->apply)
 		apply(s, buf_text(&sql), err);
 	buf_fini(&sql);

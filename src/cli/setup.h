@@ -36,6 +36,8 @@ struct setup_server {
 	bool replicates_by_gtid;
 	const char *relay_log_file; /* of the default channel; or "" */
 	bool has_default_relay_log; /* its name depends on the host name */
+	/* By its option files. Neither is set if SET GLOBAL has hidden that. */
+	bool starts_read_only, starts_writable;
 };
 
 struct setup_account {
@@ -123,8 +125,13 @@ const char *setup_name(struct setup *s, struct key key);
 
 /* An SQL string for the primary. */
 const char *setup_quote(struct setup *s, const char *text);
-/* One statement per line. Call it after setup_configuration(). */
-void setup_account_sql(struct setup *s, struct buf *out);
+/* A server that restarts writable, and cannot persist read_only; or NULL. */
+const struct setup_server *setup_restarts_writable(const struct setup *s);
+/*
+ * One statement per line. Call it after setup_configuration(). "masked" omits
+ * the passwords, for statements that are only shown.
+ */
+void setup_account_sql(struct setup *s, bool masked, struct buf *out);
 /* The lines that the server lacks; may add warnings. */
 void setup_options(
     struct setup *s, const struct setup_server *server, struct buf *out);

@@ -148,13 +148,14 @@ password_clause(struct setup *s, const char *password)
 
 /* IF NOT EXISTS keeps replication running where a replica has the account. */
 static void
-create_user(struct setup *s, const struct setup_account *a, struct buf *out)
+create_user(struct setup *s, const struct setup_account *a, bool masked,
+    struct buf *out)
 {
 	if (a->hosts.rows == 0)
 		buf_printf(out,
 		    "CREATE USER IF NOT EXISTS %s IDENTIFIED BY %s;\n",
 		    setup_account_name(s, a, 0),
-		    password_clause(s, a->password));
+		    masked ? "'...'" : password_clause(s, a->password));
 }
 
 static void
@@ -201,13 +202,13 @@ setup_oldest(const struct setup *s)
 }
 
 void
-setup_account_sql(struct setup *s, struct buf *out)
+setup_account_sql(struct setup *s, bool masked, struct buf *out)
 {
 	const struct setup_server *oldest = setup_oldest(s);
 	const struct grant *definer =
 	    s->events_follow_primary ? choose_definer_grant(s) : NULL;
 
-	create_user(s, &s->topology, out);
+	create_user(s, &s->topology, masked, out);
 	for (size_t h = 0; h == 0 || h < s->topology.hosts.rows; h++) {
 		for (size_t i = 0; i < MEM_COUNT(grants); i++)
 			if (is_in_scope(oldest, grants[i].scope))
@@ -217,7 +218,7 @@ setup_account_sql(struct setup *s, struct buf *out)
 			grant_to_topology_account(s, definer, h, out);
 	}
 	if (s->replication.user != NULL && s->replication.hosts.rows == 0) {
-		create_user(s, &s->replication, out);
+		create_user(s, &s->replication, masked, out);
 		buf_printf(out, "GRANT REPLICATION SLAVE ON *.* TO %s;\n",
 		    setup_account_name(s, &s->replication, 0));
 	}
@@ -347,14 +348,18 @@ warn_of_replication(struct setup *s, const struct setup_server *server)
 }
 
 /* The strongest read-only mode of the server's version. */
+static const char *
+read_only_value(const struct setup_server *server)
+{
+	return server->is_mariadb && version_at_least(server->version, 12, 0, 1)
+		   ? "NO_LOCK_NO_ADMIN"
+		   : "ON";
+}
+
 static void
 read_only_options(const struct setup_server *server, struct buf *out)
 {
-	bool has_modes =
-	    server->is_mariadb && version_at_least(server->version, 12, 0, 1);
-
-	require_option(server, "", "read_only",
-	    has_modes ? "NO_LOCK_NO_ADMIN" : "ON", out);
+	require_option(server, "", "read_only", read_only_value(server), out);
 	if (setup_variable(server, "super_read_only") != NULL)
 		require_option(server, "", "super_read_only", "ON", out);
 }
@@ -411,8 +416,12 @@ setup_options(
 			    options[i].value, out);
 	relay_log_sync_option(server, out);
 	applier_options(s, server, out);
-	/* The option file of the primary cannot be read through SQL. */
-	if (server != s->primary)
+	/* If one file lacks read_only, SET GLOBAL may hide that in the others.
+	 */
+	if (server->is_mariadb && s->servers > 1 && !server->starts_read_only &&
+	    setup_restarts_writable(s) != NULL)
+		text_line(out, "read_only = %s", read_only_value(server));
+	else if (server != s->primary)
 		read_only_options(server, out);
 	else if (s->servers == 1 && setup_has_value(server, "server_id", "1"))
 		new_server_options(s, server, out);

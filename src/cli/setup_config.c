@@ -181,7 +181,9 @@ recommend(
 	}
 	actual = json_text(s, setup_cluster_value(s, key));
 	text_line(&s->choices, "# %s %s: %s", config_info(key)->name, actual,
-	    strcmp(actual, json) == 0 ? why : "kept from your file");
+	    strcmp(actual, json) == 0 ? why
+	    : s->is_rerun	      ? "kept from your file"
+				      : "as you have chosen");
 }
 
 /* ---- the existing file ---- */

@@ -176,6 +176,26 @@ requires_tls(struct setup *s, const struct setup_server *server)
 	return false;
 }
 
+/* Of the servers that cannot persist read_only, only MariaDB shows its origin.
+ */
+static void
+read_startup_mode(struct setup *s, struct setup_server *server)
+{
+	bool writable = setup_has_value(server, "read_only", "OFF");
+	struct err ignored = ERR_INIT;
+	struct text_table t;
+
+	if (!server->is_mariadb ||
+	    setup_query(s, server,
+		"SELECT 1 FROM information_schema.SYSTEM_VARIABLES WHERE "
+		"VARIABLE_NAME = 'READ_ONLY' AND GLOBAL_VALUE_ORIGIN <> 'SQL'",
+		&t, &ignored) != ERR_NONE ||
+	    t.rows == 0)
+		return;
+	server->starts_writable = writable;
+	server->starts_read_only = !writable;
+}
+
 static enum err_code
 read_server(struct setup *s, struct setup_server *server, struct err *err)
 {
@@ -189,6 +209,7 @@ read_server(struct setup *s, struct setup_server *server, struct err *err)
 	server->is_mariadb =
 	    version_flavour(text_of(server, "version"), "") == FLAVOUR_MARIADB;
 	server->has_default_relay_log = has_default_relay_log(s, server);
+	read_startup_mode(s, server);
 	sql = has_replica_syntax(server) ? "SHOW REPLICA STATUS"
 					 : "SHOW SLAVE STATUS";
 	if (setup_query(s, server,

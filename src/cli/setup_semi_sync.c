@@ -203,22 +203,33 @@ will_have_plugins(struct setup *s)
 	return true;
 }
 
-static void
-warn_of_writable_restart(struct setup *s)
+const struct setup_server *
+setup_restarts_writable(const struct setup *s)
 {
 	for (size_t i = 0; i < s->servers; i++) {
 		const struct setup_server *server = &s->server[i];
+		bool is_writable_replica =
+		    server != s->primary &&
+		    setup_has_value(server, "read_only", "OFF");
 
-		if (server == s->primary || can_persist(server) ||
-		    !setup_has_value(server, "read_only", "OFF"))
-			continue;
+		if (!can_persist(server) &&
+		    (server->starts_writable || is_writable_replica))
+			return server;
+	}
+	return NULL;
+}
+
+static void
+warn_of_writable_restart(struct setup *s)
+{
+	const struct setup_server *server = setup_restarts_writable(s);
+
+	if (server != NULL)
 		text_line(&s->warnings,
 		    "%s cannot persist read_only. "
 		    "Add \"read_only = ON\" to the my.cnf of every server, including the primary. "
 		    "Otherwise a former primary restarts writable, and its commits are lost",
 		    setup_name(s, server->key));
-		return;
-	}
 }
 
 void

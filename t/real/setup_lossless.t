@@ -72,11 +72,13 @@ sub check_failure {
 	$t->sql('a', q{CREATE USER app IDENTIFIED BY 'App-secret-1'; CREATE DATABASE trial; GRANT INSERT ON trial.* TO app; }
 	    . 'CREATE TABLE trial.written (id BIGINT PRIMARY KEY, server INT)');
 	$t->sql('c', 'SET GLOBAL super_read_only = ON') if $flavour eq 'mysql';
+	$t->sql($_, 'SET GLOBAL read_only = ON') for $has_terminal ? qw(b c) : ();
 	my ($report, $configuration) = run_setup($t, $has_terminal);
 	like($report, $has_terminal ? qr/round trip longer.*semi-sync\? \[Y\/n\]/s : qr/round trip longer/, 'it names the cost');
 	is(scalar $t->sql('c', 'SELECT @@super_read_only'), 1, 'a replica keeps super_read_only') if $flavour eq 'mysql';
-	my $needs_line = $flavour eq 'mariadb' || Topology::is_mysql_57($flavour);
+	my $needs_line = $flavour eq 'mariadb' || (Topology::is_mysql_57($flavour) && !$has_terminal);
 	is(scalar($report =~ /Add "read_only = ON" to the my.cnf of every server/), $needs_line, 'and any line that is still needed');
+	is(scalar(() = $report =~ /^read_only = /mg), 3, 'in the lines of every server') if $flavour eq 'mariadb';
 	$t->node('a')->{read_only} = 'ON' if $needs_line;
 
 	my $daemon = Daemon->new(%{$configuration}, %keys);
