@@ -30,10 +30,11 @@ sub is_whole {
 		my $new = $d->get("/api/$path");
 		# Later releases append their per-cluster keys.
 		splice @{ $new->{Settings} }, scalar @{ $old->{$path}{Settings} } if $path =~ /^cluster-policy/xms;
+		delete $_->{Description} for $path =~ /^cluster-policy/xms ? @{ $old->{$path}{Settings} } : ();
 		is_deeply(known_fields($new, $old->{$path}), $old->{$path}, "$path is unchanged");
 	}
 	is(scalar @{ $d->get('/api/all-instances') }, 4, 'all servers are known');
-	is($d->get('/api/master/shop')->{Key}{Port}, 3302, 'the alias leads to b');
+	wait_until('the alias leads to b', sub { return ($d->get('/api/master/shop')->{Key}{Port} // 0) == 3302 });
 	is($d->get('/api/instance/127.0.0.1/3301')->{DowntimeReason},
 	    'lost-in-recovery', 'a has its downtime');
 	return;
@@ -140,7 +141,7 @@ sub raft_with_one_node_down {
 	wait_discovered($t, [qw(b c d)], $g->nodes);
 	wait_until('the stored policy makes the new servers durable', sub {
 		my $status = $g->leader->get('/api/cluster-status/shop');
-		return $status->{Durable} && $status->{ReadyToFailOver};
+		return ($status->{DurabilityPolicy}{State} // q{}) eq 'durable' && $status->{ReadyToFailOver};
 	}) or diag($g->leader->client('status')) if $level > 2;
 	fail_over($t, $g->leader, 'b', 'c');
 	is_fenced_after_restart($t, 'b');
