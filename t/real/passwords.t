@@ -100,8 +100,9 @@ sub run_orchestrator {
 sub start_servers {
 	$t = Topology->new('a > b c', flavour => $flavor, tls => 1, read_only => 1, connect_retry => 1, server_options());
 	$j = Jobs->with_hooks($t);
-	$t->sql('a', 'SET GLOBAL read_only = 0; DROP USER orchestrator; CREATE DATABASE trial; '
-	    . "CREATE USER drill IDENTIFIED BY '$PASSWORD{drill}'; GRANT CREATE, DROP, INSERT, SELECT ON trial.* TO drill");
+	# On MariaDB, the first statement in the binary logs has a password.
+	$t->sql('a', "SET GLOBAL read_only = 0; CREATE USER drill IDENTIFIED BY '$PASSWORD{drill}'; "
+	    . "DROP USER orchestrator; CREATE DATABASE trial; GRANT CREATE, DROP, INSERT, SELECT ON trial.* TO drill");
 	my $quoted = $PASSWORD{replication} =~ s/'/\\'/r;
 	$t->sql('a', "ALTER USER repl IDENTIFIED BY '$quoted'");
 	$t->wait_applied(qw(a b c));
@@ -144,7 +145,8 @@ sub ordinary_work {
 	record_processes();
 	{
 		local @ENV{qw(ORCHESTRATOR_TOPOLOGY_PASSWORD ORCHESTRATOR_REPLICATION_PASSWORD)} = @PASSWORD{qw(topology replication)};
-		run_orchestrator($Topology::PASSWORD, 'setup', $t->addr('a'), '-user', $Topology::ADMIN, '-apply');
+		has_no_password('the output of setup',
+		    run_orchestrator($Topology::PASSWORD, 'setup', $t->addr('a'), '-user', $Topology::ADMIN, '-apply'), qr/CREATE USER/);
 	}
 	start_daemon();
 	$supervisor = $j->supervise;

@@ -223,6 +223,7 @@ release_probe(struct inst *in, struct ctx *ctx)
 	if (in->counted)
 		event_count(EVENT_POLL_END);
 	instance_end_restart_check(in, ctx);
+	instance_close_scan_session(in, ctx);
 	in->heartbeat.awaited = in->restart_check.found = false;
 	in->shares_not = in->needs_full = in->counted = in->restarted = false;
 	in->depth = DEPTH_FULL;
@@ -663,6 +664,8 @@ on_session_reply(struct inst *in, struct ctx *ctx, const struct msg *m)
 	    in->state != PROBING || m->serial != in->serial)
 		return; /* of a probe that was given up */
 	in->serial = 0;
+	if (r->stale && in->binlog.subject == SCAN_NONE)
+		in->declined_tls = r->declined_tls;
 	take_reply(in, ctx, &(struct probe_reply){
 		.generation = r->generation,
 		.stale = r->stale,

@@ -11,6 +11,7 @@
 #include "analysis/rewind.h"
 #include "topology/errant_local.h"
 #include "topology/position/coord.h"
+#include "topology/version.h"
 
 #define SETUP_RETRY_AFTER DUR_S(600)
 
@@ -106,6 +107,38 @@ note_result(struct inst *in, struct ctx *ctx)
 						   : "writes of clients");
 }
 
+/* MariaDB logs statements such as CREATE USER with their password. */
+static bool
+needs_tls(const struct inst *in)
+{
+	const struct instance *facts = probe_facts(in->probe);
+
+	return in->declined_tls && in->binlog.subject != SCAN_START_GTIDS &&
+	       version_flavour(facts->version, facts->version_comment) ==
+		   FLAVOUR_MARIADB;
+}
+
+static void
+open_scan_session(struct inst *in, struct ctx *ctx)
+{
+	struct session_arg arg = { .port = in->arg.port,
+		.owner = act_self(ctx),
+		.for_password = true };
+
+	snprintf(arg.host, sizeof arg.host, "%s", in->arg.host);
+	in->binlog.session =
+	    act_spawn(ctx, app_of(ctx)->session_class, &arg, HOME_SELF);
+	in->binlog.generation = 0;
+}
+
+void
+instance_close_scan_session(struct inst *in, struct ctx *ctx)
+{
+	if (!addr_is_none(in->binlog.session))
+		act_send(ctx, in->binlog.session, session_close);
+	in->binlog.session = ADDR_NONE;
+}
+
 /* Sends the next query of this scan or a later one. False: none is left. */
 static bool
 continue_scans(struct inst *in, struct ctx *ctx)
@@ -114,6 +147,7 @@ continue_scans(struct inst *in, struct ctx *ctx)
 	    DUR_S(in->config->config->mysql_discovery_read_timeout_seconds);
 	struct instance *facts = probe_facts(in->probe);
 	const char *query;
+	bool tls;
 
 	while ((query = binlog_scan_query(&in->binlog.scan)) == NULL) {
 		if (in->binlog.subject != SCAN_NONE)
@@ -129,10 +163,13 @@ continue_scans(struct inst *in, struct ctx *ctx)
 		    in->told.raw != NULL ? &in->told.raw->self_coord : NULL,
 		    &in->arena);
 	}
-	/* The server can hang during a scan, as during any part of a probe. */
-	in->serial = act_request(ctx, in->session, session_run, limit,
-	    .generation = in->memory.generation, .text = query,
-	    .limit_us = limit.us);
+	tls = needs_tls(in);
+	if (tls && addr_is_none(in->binlog.session))
+		open_scan_session(in, ctx);
+	in->serial = act_request(ctx, tls ? in->binlog.session : in->session,
+	    session_run, limit,
+	    .generation = tls ? in->binlog.generation : in->memory.generation,
+	    .text = query, .limit_us = limit.us);
 	return true;
 }
 
@@ -165,8 +202,16 @@ bool
 instance_continue_scans(
     struct inst *in, struct ctx *ctx, const struct probe_reply *r)
 {
-	/* The server may have restarted again. The next probe repeats all. */
-	if (r->stale || r->code == ERR_UNREACHABLE || r->code == ERR_BUSY)
+	if (needs_tls(in) && r->stale && in->binlog.generation == 0) {
+		in->binlog.generation = r->generation;
+		return continue_scans(in, ctx);
+	}
+	/*
+	 * The server may have restarted again, so the next probe repeats all. A
+	 * failure of the second connection only ends the scan.
+	 */
+	if (!needs_tls(in) &&
+	    (r->stale || r->code == ERR_UNREACHABLE || r->code == ERR_BUSY))
 		return abandon_probe(in, ERR_BUSY,
 		    "the connection was lost while the binary logs were read");
 	/* If later probes get this far, only the scan is slow, and it is
@@ -177,7 +222,7 @@ instance_continue_scans(
 		    in, ERR_TIMEOUT, "reading the binary logs has timed out");
 	}
 	binlog_scan_take(&in->binlog.scan,
-	    r->code == ERR_NONE ? r->rows : (struct bin){ 0 });
+	    r->code == ERR_NONE && !r->stale ? r->rows : (struct bin){ 0 });
 	if (continue_scans(in, ctx))
 		return true;
 	in->binlog.timed_out = false;

@@ -166,12 +166,15 @@ struct inst {
 		bool found;	 /* a restart, during the probe that is running */
 	} restart_check;
 
+	bool declined_tls; /* the server offers TLS, which polls do not use */
 	struct {
 		enum binlog_subject subject; /* that the probe waits for */
 		struct binlog_scan scan;
 		mono_t began;	  /* the first scan of this probe */
 		bool restarted;	  /* since the previous probe */
 		bool timed_out;	  /* a scan that has not completed since */
+		addr_t session;	  /* with TLS, for events; or ADDR_NONE */
+		uint32_t generation; /* of that session; 0: not connected yet */
 		mono_t setup_due; /* after a failure of SCAN_OWN_SETUP */
 	} binlog;
 
@@ -342,6 +345,7 @@ bool instance_begin_scans(struct inst *in, struct ctx *ctx);
 bool instance_continue_scans(struct inst *in, struct ctx *ctx,
     const struct probe_reply *r);
 /* After the facts of the probe were taken. */
+void instance_close_scan_session(struct inst *in, struct ctx *ctx);
 void instance_end_scans(struct inst *in);
 
 /* instance_applier.c */

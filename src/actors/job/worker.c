@@ -105,7 +105,7 @@ task_connect(struct task *t, struct key server, size_t packet_max)
 	o.limit = DUR_US(o.connect_limit.us + LOGIN_LIMIT.us);
 	if (packet_max > 0)
 		o.packet_max = packet_max;
-	if (t->sends_password)
+	if (t->carries_password)
 		connect_prefer_tls(&o);
 	t->my = connect_server(&o, t->place, t->watch, &out);
 	connector_log_exposure(t->ctx, &o, &out);
@@ -296,7 +296,7 @@ change(struct task *t, const struct control_job *job,
 
 	pcur_init(&c, q->statements.data, q->statements.len);
 	n = pcur_array(&c);
-	t->sends_password = q->donor_port != 0;
+	t->carries_password = q->donor_port != 0;
 	if (!task_connect(t, job->server, 0) || !task_check_identity(t, job) ||
 	    !task_query(
 		t, "SET SESSION sql_mode = '', lock_wait_timeout = 3", &none))

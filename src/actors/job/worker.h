@@ -31,7 +31,7 @@ struct task {
 	const struct config_shared *config; /* of the connected server */
 	struct st_mysql *my;
 	bool mariadb;
-	bool sends_password; /* set before task_connect() */
+	bool carries_password; /* set before task_connect() */
 };
 
 /* packet_max 0: as configured. */

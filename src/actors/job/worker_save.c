@@ -309,6 +309,7 @@ task_save(struct task *t, const struct control_job *job, struct buf *command)
 		.last_log = "" };
 	const char *directory, *path, *partial;
 
+	t->carries_password = true; /* as in CREATE USER on MariaDB */
 	if (!extra_parse(&s.filter.extra, job->extra, &t->arena))
 		err_set(&t->err, ERR_MALFORMED, "their GTIDs are unreadable");
 	if (t->err.code != ERR_NONE ||

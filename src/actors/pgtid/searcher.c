@@ -18,6 +18,7 @@
 #include "actors/discovery/cluster.h"
 #include "actors/pgtid/logpos.h"
 #include "actors/pgtid/markers.h"
+#include "topology/version.h"
 
 enum { SIDES = 2 };
 
@@ -160,7 +161,10 @@ open_session(struct searcher *s, struct ctx *ctx, struct side *side)
 {
 	struct key at = key_valid(side->in.asked_key) ? side->in.asked_key
 	    : side->in.key;
-	struct session_arg arg = { .port = at.port, .owner = act_self(ctx) };
+	/* The binary logs of MariaDB can contain passwords. */
+	struct session_arg arg = { .port = at.port, .owner = act_self(ctx),
+		.for_password = version_flavour(side->in.version,
+		    side->in.version_comment) == FLAVOUR_MARIADB };
 
 	snprintf(arg.host, sizeof arg.host, "%s", at.host);
 	side->session = act_spawn(ctx, app_of(ctx)->session_class, &arg,

@@ -113,7 +113,6 @@ static bool
 read_next_log(struct lane *l, lane_fn *then)
 {
 	struct coord read = { 0 }, next;
-	struct buf name = { 0 };
 	struct rows rows;
 
 	rows_init(&rows, l->reply->rows);
@@ -124,10 +123,7 @@ read_next_log(struct lane *l, lane_fn *then)
 	    coord_next_file(&next, &read, &l->arena, NULL) != ERR_NONE ||
 	    coord_cmp(&next, &run_in(l->run, l->server)->self_coord) > 0)
 		return false;
-	sql_quote(&name, next.file);
-	lane_query(l, l->server, arena_printf(&l->arena, BINLOG_START_QUERY_IN,
-	    buf_text(&name)), BINLOG_START_LIMIT, false, then);
-	buf_fini(&name);
+	query_binlog_start(l, l->server, next.file, then);
 	return true;
 }
 
@@ -206,8 +202,7 @@ end_by_gtid(struct lane *l, const struct surplus *s, struct history has,
 		fail_as_skipping(l, gap.text);
 	} else if (checks && !history_is_empty(unlogged)) {
 		l->wanted_set = history_text(unlogged, &l->arena);
-		lane_query(l, l->server, BINLOG_START_QUERY, BINLOG_START_LIMIT, false,
-		    on_log_start);
+		query_binlog_start(l, l->server, NULL, on_log_start);
 	} else if (s->count > 0 && gap.count == 0 && history_is_empty(unlogged) &&
 	    (lane_step(l)->number & COMPARE_ALLOWS_DROPS) != 0) {
 		run_prove_drops(l, s);

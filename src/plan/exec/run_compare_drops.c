@@ -42,6 +42,7 @@ quoted(struct lane *l, const char *text)
 	return arena_take_text(&l->arena, &b);
 }
 
+/* On MariaDB, an event such as CREATE USER can contain a password. */
 static void
 query_events(struct lane *l, unsigned skip, int count, lane_fn *then)
 {
@@ -53,7 +54,7 @@ query_events(struct lane *l, unsigned skip, int count, lane_fn *then)
 		", %d",
 		quoted(l, next->at.file), next->at.pos, next->skip + skip,
 		count),
-	    lane_left(l), false, then);
+	    lane_left(l), true, then);
 }
 
 static void

@@ -234,6 +234,11 @@ struct lane {
 	dur_t undo_waited; /* for servers that are gone */
 	struct pgtid *search;
 	struct run_log *log; /* that is read */
+	struct {
+		unsigned server, events;
+		const char *select; /* the statement without its LIMIT */
+		lane_fn *then;
+	} log_start; /* query_binlog_start() */
 	struct drop_search *drops; /* run_compare_drops.c; in the arena */
 	struct event_change *event_changes; /* run_events.c; in the arena */
 	int64_t count;
@@ -575,7 +580,10 @@ lane_fn channel_keep_credentials;
 /* run_purged.c */
 lane_fn begin_check_purged;
 struct binlog_start;
-/* Reads the reply to BINLOG_START_QUERY. */
+/* Queries the first events of a binary log; of the oldest one if file is NULL. */
+void query_binlog_start(struct lane *l, unsigned server, const char *file,
+    lane_fn *then);
+/* Reads the reply to that query. */
 void reply_binlog_start(const struct lane *l, struct binlog_start *start);
 
 /* run_test_channel.c; the source is in l->target. */

@@ -7,6 +7,7 @@
 #include "plan/rules/binlog_start.h"
 #include "plan/rules/preflight.h"
 #include "plan/rules/relay_log.h"
+#include "plan/sql.h"
 
 void
 reply_binlog_start(const struct lane *l, struct binlog_start *start)
@@ -19,6 +20,55 @@ reply_binlog_start(const struct lane *l, struct binlog_start *start)
 			binlog_start_add_event(start,
 			    rows_get(&rows, "Event_type"),
 			    rows_get(&rows, "Info"));
+}
+
+static lane_fn on_first_events;
+
+static void
+query_first_events(struct lane *l)
+{
+	lane_query(l, l->log_start.server,
+	    arena_printf(&l->arena, "%s LIMIT %u", l->log_start.select,
+		l->log_start.events),
+	    BINLOG_START_LIMIT, false, on_first_events);
+}
+
+static void
+on_first_events(struct lane *l)
+{
+	struct binlog_start start = { 0 };
+	size_t count = 0;
+	struct rows rows;
+
+	if (l->reply->code == ERR_NONE) {
+		reply_binlog_start(l, &start);
+		rows_init(&rows, l->reply->rows);
+		while (rows_next_result(&rows))
+			while (rows_next(&rows))
+				count++;
+	}
+	if (binlog_start_needs_more(&start, count, l->log_start.events++))
+		query_first_events(l);
+	else
+		l->log_start.then(l);
+}
+
+void
+query_binlog_start(
+    struct lane *l, unsigned server, const char *file, lane_fn *then)
+{
+	struct buf select = { 0 };
+
+	buf_str(&select, "SHOW BINLOG EVENTS");
+	if (file != NULL) {
+		buf_str(&select, " IN ");
+		sql_quote(&select, file);
+	}
+	l->log_start.select = arena_take_text(&l->arena, &select);
+	l->log_start.server = server;
+	l->log_start.events = BINLOG_START_EVENTS_MIN;
+	l->log_start.then = then;
+	query_first_events(l);
 }
 
 /*
@@ -78,6 +128,5 @@ begin_check_purged(struct lane *l)
 	if (run_in(l->run, lane_step(l)->to)->at_connection_limit)
 		decide(l, false);
 	else
-		lane_query(l, lane_step(l)->to, BINLOG_START_QUERY,
-		    BINLOG_START_LIMIT, false, on_events_read);
+		query_binlog_start(l, lane_step(l)->to, NULL, on_events_read);
 }

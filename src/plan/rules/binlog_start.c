@@ -66,6 +66,14 @@ binlog_start_add_event(
 		set_start(start, info, strcmp(type, "Gtid") == 0);
 }
 
+bool
+binlog_start_needs_more(
+    const struct binlog_start *start, size_t rows, unsigned events)
+{
+	return start->domains == 0 && rows == events &&
+	       events < BINLOG_START_EVENTS_MAX;
+}
+
 void
 binlog_start_finish(struct binlog_start *start, const struct instance *in)
 {

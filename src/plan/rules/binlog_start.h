@@ -9,9 +9,12 @@
 #include "topology/instance.h"
 #include "topology/position/gtid_mariadb.h"
 
-/* The header events of the oldest binary log, and its first GTID. */
-#define BINLOG_START_QUERY "SHOW BINLOG EVENTS LIMIT 6"
-#define BINLOG_START_QUERY_IN "SHOW BINLOG EVENTS IN %s LIMIT 6"
+/*
+ * How many events to read for the header and the first GTID. The statement
+ * after that GTID can contain a password, so a reader begins with the minimum,
+ * and adds one event at a time while binlog_start_needs_more() is true.
+ */
+enum { BINLOG_START_EVENTS_MIN = 4, BINLOG_START_EVENTS_MAX = 6 };
 #define BINLOG_START_LIMIT DUR_S(2)
 
 /* Further domains are not checked. */
@@ -32,6 +35,9 @@ void binlog_start_advance(
 /* Takes each row of the query in order. "start" must begin zeroed. */
 void binlog_start_add_event(
     struct binlog_start *start, const char *type, const char *info);
+/* Whether to repeat a query for so many events that has returned "rows". */
+bool binlog_start_needs_more(
+    const struct binlog_start *start, size_t rows, unsigned events);
 /* Called after the last row, with the server that was queried. */
 void binlog_start_finish(struct binlog_start *start, const struct instance *in);
 /* Whether a replica at that GTID position needs purged transactions. */
