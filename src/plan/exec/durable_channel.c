@@ -35,6 +35,14 @@
  */
 #define OVERWRITE_FILES "CHANGE MASTER TO MASTER_DELAY = 0; RESET SLAVE ALL; "
 
+/*
+ * A named connection gets its credentials before its source. MariaDB refuses to
+ * change it again in that state (error 1934), because it then has the same
+ * empty host as the default connection. The change of its source flushes it.
+ */
+#define NAMED_CHANGE "CHANGE MASTER '"
+#define IGNORE_EMPTY_HOST "BEGIN DECLARE CONTINUE HANDLER FOR 1934 BEGIN END; "
+
 static bool
 has_change(const char *text)
 {
@@ -84,6 +92,12 @@ durable_channel_text(
 	 * with CHANGE MASTER. The block follows, and only sets the user again.
 	 */
 	change = find_password_change(text, &length);
+	if (change != NULL &&
+	    strncmp(change, NAMED_CHANGE, strlen(NAMED_CHANGE)) == 0)
+		return arena_printf(a,
+		    "%s\n;\n" BEGIN_FLUSHING IGNORE_EMPTY_HOST
+		    "%.*s\n; END; " END_FLUSHING,
+		    text, length, change);
 	if (change != NULL)
 		return arena_printf(a,
 		    "%s\n;\n" BEGIN_FLUSHING "%.*s\n; " END_FLUSHING, text,
