@@ -65,9 +65,22 @@ sub new {
 	}
 	for my $name (@absent) {
 		$self->api("begin-downtime/{$name}/ann/repair/1d");
-		$t->stop($name);
+		$option{config}{DurabilityPolicy} ? $self->stop_without_semi_sync($name) : $t->stop($name);
 	}
 	return $self;
+}
+
+# All test servers have one address, so the login of a removed replica cannot be blocked.
+# If it could acknowledge again, a primary that hangs would not be failed over.
+sub stop_without_semi_sync {
+	my ($self, $name) = @_;
+	$self->await_evidence;
+	$self->api('pause-cluster/<a>/ann/repair');
+	$self->api("disable-semi-sync-replica/{$name}");
+	$self->daemon->settle;
+	$self->topology->stop($name);
+	$self->daemon->settle;
+	return $self->api('resume-cluster/<a>');
 }
 
 sub replicas {

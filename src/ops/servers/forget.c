@@ -213,6 +213,10 @@ describe_former_primary(struct op_call *c, const struct world *w,
 		view_warn_of_release(c, f->known);
 		return;
 	}
+	reply_warning(c,
+	    "Former primary %s is fenced again if it returns. "
+	    "To use it outside this cluster, run split-cluster then",
+	    alert_server_text(f->known, a));
 	f->note.cluster = r->id;
 	f->note.identity = server_identity(m->in, a);
 	/* A UUID is proof enough. */
