@@ -259,7 +259,7 @@ sub check_coverage {
 		if ($ELSEWHERE{$code}) {
 			my $test = Topology::read_file("$ENV{top_srcdir}/$ELSEWHERE{$code}");
 			my $symbol = 'CONCERN_' . uc $code =~ tr/-/_/r;
-			ok(scalar($test =~ m{["' /]\Q$code\E["': ]|\b$symbol\b}),
+			ok(scalar($test =~ m{(?<![\w-])\Q$code\E(?![\w-])|\b$symbol\b}),
 			    "$code ($remedy{$code}) is produced by $ELSEWHERE{$code}");
 		} elsif ($remedy{$code} eq 'manual') {
 			ok(@own && !$runs_command, "$code has a producer, and needs a manual step");

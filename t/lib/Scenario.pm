@@ -85,6 +85,7 @@ sub begin {
 	    for @SERVERS;
 	$self->start(@SERVERS);
 	$self->set($_, source_side => 0, replica_side => 1) for @SERVERS;
+	$self->sql($_, 'RESET PERSIST') for $self->is_mysql_8 ? @SERVERS : ();
 	$t->isolate($_) for @SERVERS;
 	$self->erase($_) for @SERVERS;
 	$self->follow($_, 'a') for qw(b c);
@@ -235,7 +236,7 @@ sub changes {
 		# MariaDB logs a batch as one entry, and the text that an EXECUTE
 		# runs as an entry of its own.
 		$changes .= "$name: $_\n" for grep {
-			!/^(?:SELECT|WITH RECURSIVE membership|SHOW|EXECUTE|SET(?!.*(?<!\@)\b(?:GLOBAL|PERSIST)))\b/i
+			!/^(?:SELECT|WITH RECURSIVE|SHOW|EXECUTE|SET(?!.*(?<!\@)\b(?:GLOBAL|PERSIST)))\b/i
 		} $new =~ /(?:\d (?:Query|Execute)\t|^;\n(?![\d\t]))\s*(.+)/mg;
 	}
 	return $changes;

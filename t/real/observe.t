@@ -165,8 +165,8 @@ sub crash_hang_and_activation {
 	$s->await_probes(4);
 	ok(!status($s)->{ObserveOnly} && status($s)->{ReadyToFailOver}, 'without the key, the cluster is ready to fail over')
 	    or diag($d->client('status', 'shop'));
-	# As documented, a replica that was a primary gets its strongest read-only mode.
-	is(daemon_changes($s) =~ s/^[ac]: SET GLOBAL super_read_only = 1\n+//mgr, q{}, 'and no past failure is acted upon');
+	# As documented, a replica that was a primary gets its strongest read-only mode, and all persist it.
+	is(daemon_changes($s) =~ s/^(?:[ac]: SET GLOBAL super_read_only = 1|.: SET PERSIST_ONLY read_only = ON.*)\n+//mgr, q{}, 'and no past failure is acted upon');
 	ok(!-e $hook_log, 'or passed to a hook');
 	is_deeply([ grep { $_->{Kind} ne 'condition-ended' } $webhook->bodies ], [], 'or to a webhook');
 	$s->topology->kill('b');

@@ -61,7 +61,7 @@ sub check_flavour {
 
 	$t->sql('a', "REVOKE SELECT (User, Host, password_last_changed, password_lifetime) ON mysql.user FROM $Topology::USER");
 	my $verdict = $daemon->get('/api/failover-verdict/' . $t->addr('a') . '?refresh=true');
-	return like(JSON::PP::encode_json($verdict), qr/GRANT SELECT \(User, Host, password_last_changed/, 'a missing grant is named');
+	return like(JSON::PP::encode_json($verdict), qr/(?=.*password-expiry-unknown).*GRANT SELECT \(User, Host, password_last_changed/, 'a missing grant is named');
 }
 
 for my $flavour (grep { /$flavours/ } Topology::flavours_for('password expiry')) {
