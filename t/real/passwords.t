@@ -146,7 +146,8 @@ sub ordinary_work {
 	{
 		local @ENV{qw(ORCHESTRATOR_TOPOLOGY_PASSWORD ORCHESTRATOR_REPLICATION_PASSWORD)} = @PASSWORD{qw(topology replication)};
 		has_no_password('the output of setup',
-		    run_orchestrator($Topology::PASSWORD, 'setup', $t->addr('a'), '-user', $Topology::ADMIN, '-apply'), qr/CREATE USER/);
+		    run_orchestrator($Topology::PASSWORD, 'setup', $t->addr('a'), '-user', $Topology::ADMIN, '-apply',
+			'-file', $t->dir . '/setup.json'), qr/CREATE USER/);
 	}
 	start_daemon();
 	$supervisor = $j->supervise;
