@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Upgrades from earlier releases.
-UPGRADE_TESTS = %D%/fixtures.t %D%/import.t %D%/interface.t %D%/rolling.t \
+UPGRADE_TESTS = %D%/fixtures.t %D%/grants.t %D%/import.t %D%/interface.t %D%/rolling.t \
 	%D%/journals.t %D%/store_path.t %D%/tokens.t
 dist_check_SCRIPTS += $(UPGRADE_TESTS)
 TESTS += $(UPGRADE_TESTS)
