@@ -816,6 +816,7 @@ forecast_preflight(struct forecast *f, const struct forecast_case *c)
 	review_logins(&v);
 	review_import(&v);
 	review_removed_replicas(&v);
+	review_startup_of_former_primaries(&v);
 	f->checks_pending = unchecked != NULL && c->w->preflight != NULL;
 	if (f->checks_pending)
 		ADD(&v, UNCHECKED, unchecked, AWAIT_CHECK,

@@ -56,6 +56,8 @@ void review_removed_replicas(struct review *v);
 void review_fence(struct review *v, const struct member *m);
 /* Whether m would start writable. */
 void review_startup(struct review *v, const struct member *m);
+/* The same for former primaries, which are outside the topology. */
+void review_startup_of_former_primaries(struct review *v);
 /* Whether an account that orchestrator or a replica uses expires soon on m. */
 void review_password_expiry(struct review *v, const struct member *m);
 

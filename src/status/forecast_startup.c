@@ -2,6 +2,8 @@
 /* Servers that would start writable; see plan/rules/startup.h. */
 #include "config.h"
 
+#include <string.h>
+
 #include "control/ack_set.h"
 #include "plan/rules/preflight.h"
 #include "status/forecast_review.h"
@@ -45,8 +47,21 @@ review_startup(struct review *v, const struct member *m)
 		    "has read_only=OFF from SET PERSIST, which overrides my.cnf. "
 		    "After a failover, the server could restart as a second writable primary")
 		    ->severity = semi_sync ? SEVERITY_WARNING : SEVERITY_NOTICE;
-	else if (semi_sync && v->c->members > 1)
+	else if (semi_sync && v->whole->n > 1)
 		ADD(v, STARTS_WRITABLE, m, "",
 		    "starts writable, because its my.cnf lacks the line read_only=1. "
 		    "After a failover, the server could restart as a second writable primary");
+}
+
+void
+review_startup_of_former_primaries(struct review *v)
+{
+	for (size_t i = 0; i < v->whole->n; i++) {
+		const struct member *m = v->whole->at[i];
+
+		if (strcmp(m->in->cluster_name, v->c->cluster) != 0 &&
+		    record_has_role(
+			v->w->control, m->in->key, ROLE_FORMER_PRIMARY))
+			review_startup(v, m);
+	}
 }

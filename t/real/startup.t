@@ -52,9 +52,12 @@ sub without_read_only {
 	like($j->condition('starts-writable')->{Message}, qr/read_only=1/, 'with the line to add');
 	ok(!$j->api('cluster-status/<a>')->{Durable}, 'and the cluster is not durable');
 	if (!$persists) {
-		$t->kill($_) for $t->names;
-		soon('the primary is unreachable', sub { !$j->api('cluster-status/<a>')->{Writable} });
-		return ok($j->condition('starts-writable'), 'the condition outlasts a failure of the servers');
+		my $has_ended = sub { $d->log =~ /starts-writable of \S+ has ended/ };
+		Topology::wait_for('the verdict yes', sub { $j->api('cluster-status/<a>')->{ReadyToFailOver} });
+		$t->kill('a');
+		Topology::wait_for('a failover', sub { $j->primary ne 'a' && $j->api('cluster-status/<b>')->{Writable} });
+		$d->settle;
+		return ok(!$j->api('cluster-status/<b>')->{Durable} && !$has_ended->(), 'nor after a failover, while that server can return');
 	}
 
 	my $grant = $j->await_condition('persist-privilege')->{Command};
