@@ -227,6 +227,9 @@ setup_account_sql(struct setup *s, bool masked, struct buf *out)
 
 /* ---- my.cnf ---- */
 
+#define OPEN_AFTER_RESTART \
+	"# After the restart, run SET GLOBAL read_only = OFF on the primary only"
+
 static const struct {
 	struct scope scope;
 	const char *name;
@@ -364,6 +367,15 @@ read_only_options(const struct setup_server *server, struct buf *out)
 		require_option(server, "", "super_read_only", "ON", out);
 }
 
+static void
+missing_read_only_option(
+    const struct setup *s, const struct setup_server *server, struct buf *out)
+{
+	if (server == s->primary)
+		text_line(out, OPEN_AFTER_RESTART);
+	text_line(out, "read_only = %s", read_only_value(server));
+}
+
 /*
  * The default name of the relay log changes with the host name. A replica must
  * keep the name that it has, or replication fails after the restart.
@@ -392,8 +404,7 @@ new_server_options(
 	text_line(out, "# server_id must differ between all servers");
 	text_line(
 	    out, "server_id = %u", (unsigned)(2 + digest % (INT32_MAX - 2)));
-	text_line(out,
-	    "# After the restart, run SET GLOBAL read_only = OFF on the primary only");
+	text_line(out, OPEN_AFTER_RESTART);
 	read_only_options(server, out);
 }
 
@@ -420,7 +431,7 @@ setup_options(
 	 */
 	if (server->is_mariadb && s->servers > 1 && !server->starts_read_only &&
 	    setup_restarts_writable(s) != NULL)
-		text_line(out, "read_only = %s", read_only_value(server));
+		missing_read_only_option(s, server, out);
 	else if (server != s->primary)
 		read_only_options(server, out);
 	else if (s->servers == 1 && setup_has_value(server, "server_id", "1"))
