@@ -2,8 +2,6 @@
 /* Servers that would start writable; see plan/rules/startup.h. */
 #include "config.h"
 
-#include <string.h>
-
 #include "control/ack_set.h"
 #include "plan/rules/preflight.h"
 #include "status/forecast_review.h"
@@ -53,15 +51,25 @@ review_startup(struct review *v, const struct member *m)
 		    "After a failover, the server could restart as a second writable primary");
 }
 
+static bool
+is_in_topology(const struct review *v, struct key key)
+{
+	for (size_t i = 0; i < v->c->members; i++)
+		if (key_eq(v->c->member[i]->in->key, key))
+			return true;
+	return false;
+}
+
 void
 review_startup_of_former_primaries(struct review *v)
 {
-	for (size_t i = 0; i < v->whole->n; i++) {
+	const struct control *c = v->w->control;
+
+	for (size_t i = 0; c != NULL && i < v->whole->n; i++) {
 		const struct member *m = v->whole->at[i];
 
-		if (strcmp(m->in->cluster_name, v->c->cluster) != 0 &&
-		    record_has_role(
-			v->w->control, m->in->key, ROLE_FORMER_PRIMARY))
+		if (record_has_role(c, m->in->key, ROLE_FORMER_PRIMARY) &&
+		    !is_in_topology(v, m->in->key))
 			review_startup(v, m);
 	}
 }
