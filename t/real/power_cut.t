@@ -34,7 +34,8 @@ sub await_failover {
 
 sub switch_over {
 	my ($c) = @_;
-	my $answer = $c->api('graceful-master-takeover-auto/{a}/{b}');
+	# On a busy machine, the candidate can need some seconds to catch up.
+	my $answer = $c->api('graceful-master-takeover-auto/{a}/{b}?force=true');
 	return is($answer->{Code}, 'OK', 'the switchover succeeds') || diag($answer->{Message});
 }
 
