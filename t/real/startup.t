@@ -42,6 +42,7 @@ sub without_read_only {
 	$t->sql($_, 'SET GLOBAL read_only = 1') for qw(b c);
 	my $persists = Jobs::can_clone($flavour);
 	if ($persists) {
+		$t->sql('b', 'SET PERSIST_ONLY rpl_semi_sync_replica_enabled = ON');
 		$t->sql('a', "REVOKE $GRANT FROM $Topology::USER");
 		$t->wait_applied(qw(a b c));
 	}
@@ -73,7 +74,7 @@ sub without_read_only {
 	$d->stop;
 	$d->configure(ObserveOnly => \0);
 	$d->start;
-	soon("$_ has the settings", sub { persisted($t, $_) == 3 }) for $t->names;
+	soon("$_ has read_only, and no value for semi-sync", sub { persisted($t, $_) == 2 }) for $t->names;
 	soon('the cluster is durable', sub { $j->api('cluster-status/<a>')->{Durable} && !$j->condition('persist-privilege') });
 	is($t->sql('a', 'SELECT @@read_only'), 0, 'the running primary is unchanged');
 

@@ -33,19 +33,11 @@
 
 static const struct setting {
 	unsigned bit;
-	const char *name; /* NULL: the replica side of semi-sync */
-	const char *value;
+	const char *name; /* its persisted value is ON */
 } settings[] = {
-	{ PERSIST_READ_ONLY, "read_only", "ON" },
-	{ PERSIST_SUPER_READ_ONLY, "super_read_only", "ON" },
-	{ PERSIST_NO_SEMI_SYNC, NULL, "OFF" },
+	{ PERSIST_READ_ONLY, "read_only" },
+	{ PERSIST_SUPER_READ_ONLY, "super_read_only" },
 };
-
-static const char *
-variable_of(const struct setting *setting, const struct instance *in)
-{
-	return setting->name != NULL ? setting->name : sql_semi_sync(in, false);
-}
 
 /* A fence or a promotion hides the value, so it is kept until a restart. */
 static void
@@ -75,17 +67,18 @@ read_persisted(struct check *c, struct checked_server *s, struct st_mysql *my)
 
 	if (t.rows == 0 || t.columns != 2)
 		return false;
-	startup->persisted = 0;
+	startup->persisted = PERSIST_NO_SEMI_SYNC;
 	startup->persisted_writable = false;
 	for (size_t row = 0; row < t.rows; row++) {
 		const char *name = t.cell[2 * row],
 			   *value = t.cell[2 * row + 1];
+		bool is_on = strcmp(value, "ON") == 0;
 
 		for (size_t i = 0; i < MEM_COUNT(settings); i++)
-			if (strcmp(name, variable_of(&settings[i], s->m->in)) ==
-				0 &&
-			    strcmp(value, settings[i].value) == 0)
+			if (is_on && strcmp(name, settings[i].name) == 0)
 				startup->persisted |= settings[i].bit;
+		if (is_on && strcmp(name, sql_semi_sync(s->m->in, false)) == 0)
+			startup->persisted &= ~(unsigned)PERSIST_NO_SEMI_SYNC;
 		startup->persisted_writable |=
 		    strcmp(name, "read_only") == 0 && strcmp(value, "OFF") == 0;
 	}
@@ -127,42 +120,59 @@ lacks_privilege(struct check *c, struct st_mysql *my)
 	return t.rows > 0;
 }
 
+/* Runs a statement that stores those PERSIST_ bits. */
 static void
-persist_pending(struct check *c, struct checked_server *s, struct st_mysql *my)
+persist(struct check *c, struct checked_server *s, struct st_mysql *my,
+    unsigned bits, const char *sql)
 {
 	struct startup *startup = &s->now.startup;
 	const struct instance *in = s->m->in;
-	const char *list = "", *sql;
 	struct err err = ERR_INIT;
 	char name[KEY_TEXT_MAX];
 	struct text_table t;
 
-	for (size_t i = 0; i < MEM_COUNT(settings); i++)
-		if ((startup->pending & settings[i].bit) != 0)
-			list = arena_printf(&c->arena, "%s%s%s = %s", list,
-			    list[0] != '\0' ? ", " : "",
-			    variable_of(&settings[i], in), settings[i].value);
-	sql = arena_printf(&c->arena, "SET PERSIST_ONLY %s", list);
 	key_text(in->key, name);
-	startup->failed =
-	    blocking_query(my, sql, DUR_S(5), &t, &c->arena, &err) != ERR_NONE;
-	if (startup->failed) {
+	if (blocking_query(my, sql, DUR_S(5), &t, &c->arena, &err) !=
+	    ERR_NONE) {
+		startup->failed = true;
 		if (!s->was.startup.failed)
 			act_log(c->ctx, LOG_WARNING,
-			    "%s failed on %s: %s. Put these settings in its my.cnf",
+			    "%s failed on %s: %s. Correct that error, or change its option files",
 			    sql, name, err.text);
 		return;
 	}
-	startup->persisted |= startup->pending;
-	startup->persisted_writable &=
-	    (startup->pending & PERSIST_READ_ONLY) == 0;
-	startup->pending = 0;
-	act_log(c->ctx, LOG_NOTICE,
-	    "Persisted %s on %s, for its next start. RESET PERSIST removes a value",
-	    list, name);
+	startup->persisted |= bits;
+	startup->persisted_writable &= (bits & PERSIST_READ_ONLY) == 0;
+	startup->pending &= ~bits;
+	act_log(
+	    c->ctx, LOG_NOTICE, "Ran %s on %s, for its next start", sql, name);
 	act_send(c->ctx, app_of(c->ctx)->audit, audit_add,
 	    .type = "persist-settings", .host = in->key.host,
 	    .port = in->key.port, .cluster = in->cluster_name, .message = sql);
+}
+
+static void
+persist_pending(struct check *c, struct checked_server *s, struct st_mysql *my)
+{
+	unsigned pending = s->now.startup.pending;
+	const char *list = "";
+
+	for (size_t i = 0; i < MEM_COUNT(settings); i++)
+		if ((pending & settings[i].bit) != 0)
+			list = arena_printf(&c->arena, "%s%s%s = ON", list,
+			    list[0] != '\0' ? ", " : "", settings[i].name);
+	if (list[0] != '\0')
+		persist(c, s, my, pending & ~(unsigned)PERSIST_NO_SEMI_SYNC,
+		    arena_printf(&c->arena, "SET PERSIST_ONLY %s", list));
+	/*
+	 * A persisted OFF cannot override ON in my.cnf. MySQL applies it while
+	 * the I/O thread connects, which then acknowledges or fails with error
+	 * 13117.
+	 */
+	if ((pending & PERSIST_NO_SEMI_SYNC) != 0)
+		persist(c, s, my, PERSIST_NO_SEMI_SYNC,
+		    arena_printf(&c->arena, "RESET PERSIST IF EXISTS %s",
+			sql_semi_sync(s->m->in, false)));
 }
 
 void

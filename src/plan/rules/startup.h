@@ -14,7 +14,7 @@
 enum {
 	PERSIST_READ_ONLY = 1,
 	PERSIST_SUPER_READ_ONLY = 2,
-	PERSIST_NO_SEMI_SYNC = 4, /* the replica side is OFF */
+	PERSIST_NO_SEMI_SYNC = 4, /* the replica side is not ON */
 };
 
 /* What a readiness check has found. Zeros: nothing is known. */
