@@ -12,8 +12,6 @@ use Jobs;
 use Test::More;
 use Time::HiRes qw(sleep);
 
-# Of the fetched versions, only this one has the audit plugin.
-local $ENV{ORCHESTRATOR_TEST_MARIADB} = $ENV{ORCHESTRATOR_TEST_MARIADB} || (Topology::root('mariadb', '10.5') && '10.5');
 my @flavors = grep { !Topology->missing($_) } @ARGV ? @ARGV : qw(mariadb mysql);
 my $missing = Daemon->missing || Net->missing || (!@flavors && 'no servers');
 $missing ||= "no $_" for grep { !Topology::find_program($_) } qw(tcpdump mariadb-backup);
@@ -140,15 +138,17 @@ sub fail_over {
 	return isnt($j->primary, $primary, 'a failover, and the former primary rejoins');
 }
 
+sub run_setup {
+	local @ENV{qw(ORCHESTRATOR_TOPOLOGY_PASSWORD ORCHESTRATOR_REPLICATION_PASSWORD)} = @PASSWORD{qw(topology replication)};
+	my $output = run_orchestrator($Topology::PASSWORD, 'setup', $t->addr('a'), '-user', $Topology::ADMIN, '-apply',
+	    '-file', $t->dir . '/setup.json');
+	return has_no_password('the output of setup', $output, qr/CREATE USER/);
+}
+
 sub ordinary_work {
 	my $tcpdump = capture_traffic();
 	record_processes();
-	{
-		local @ENV{qw(ORCHESTRATOR_TOPOLOGY_PASSWORD ORCHESTRATOR_REPLICATION_PASSWORD)} = @PASSWORD{qw(topology replication)};
-		has_no_password('the output of setup',
-		    run_orchestrator($Topology::PASSWORD, 'setup', $t->addr('a'), '-user', $Topology::ADMIN, '-apply',
-			'-file', $t->dir . '/setup.json'), qr/CREATE USER/);
-	}
+	run_setup();
 	start_daemon();
 	$supervisor = $j->supervise;
 	switch_over('b');
@@ -213,6 +213,19 @@ sub failing_handshake {
 	return;
 }
 
+# Of the fetched versions, only MariaDB 10.5 has the audit plugin.
+sub audit_log {
+	local $ENV{ORCHESTRATOR_TEST_MARIADB} = '10.5';
+	$flavor = 'mariadb';
+	start_servers();
+	run_setup();
+	start_daemon();
+	switch_over('b');
+	has_no_password('the audit log', file('audit'), qr/_PASSWORD = ?[<*]/);
+	$j->daemon->stop;
+	return $t->down;
+}
+
 for (@flavors) {
 	$flavor = $_;
 	start_servers();
@@ -223,4 +236,5 @@ for (@flavors) {
 	kill 'KILL', $supervisor;
 	$t->down;
 }
+subtest 'mariadb 10.5: the audit log' => \&audit_log if grep({ $_ eq 'mariadb' } @flavors) && Topology::root('mariadb', '10.5');
 done_testing();
